@@ -1,4 +1,10 @@
-/** One call of `add` or `addMany`. Calls share their requests, so each watches its own signal, time limit and `Kv`. */
+/**
+ * The state of one call of `add` or `addMany`: its promise, and which of its jobs are stored so far.
+ *
+ * `adder.ts` batches the jobs of many calls into shared requests, but each caller has its own signal and time limit,
+ * and its own `Kv` that may be closed. So a call fails alone, and a shared request is cancelled only when all its calls
+ * have given up.
+ */
 import type { Closer } from '../../base/closer.js';
 import type { Scheduled } from '../../base/deps.js';
 import { ClientError, partlyDone } from '../../base/errors.js';

@@ -1,20 +1,25 @@
 /**
- * Adds jobs, each behind all whose `add` was acknowledged before its own began, whatever the producers' clocks say.
+ * The producer: writes new jobs, many in one transaction, and keeps them in FIFO order even if clocks differ.
  *
- * A position begins with a time and a revision. Each transaction that adds jobs also writes an `order` key with their
- * time, which stays until all of them are gone. A producer first reads the latest of these keys, and uses that time if
- * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
+ * Jobs are delivered in key order, and a job's key begins with a time. So a producer with a slow clock could put its
+ * job ahead of one whose `add` was acknowledged earlier. A shared counter would prevent that, but producers would
+ * contend for it. Instead, a position is a hybrid logical clock: a time that never goes back, then a revision.
+ *
+ * Each transaction also writes an `order` key with the time of its jobs, which stays until they are gone. A producer
+ * reads the latest one, and uses that time if its own clock is behind. If A has added a job at 12:00:05 and B's clock
+ * says 12:00:03, B's job also gets 12:00:05. It sorts second by the revision of B's read, which A's write has raised.
  * Each priority has its own range of times.
  *
- * To save that read, a producer guesses: it takes its own time and the revision of its last write, and the transaction
- * checks that no `order` key is at or behind this position. If one is, the producer reads after all. After a read,
- * producers never make each other try again, unless they add the same id.
+ * Usually that read is skipped (optimistic concurrency control): the producer uses its own time and the revision of its
+ * last write, and the transaction checks that no `order` key has this position or a later one. If one has, the producer
+ * reads after all. After a read, producers never make each other retry, unless they add the same id.
  *
- * A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
- * millisecond is written before it, and stays until it expires. See "The largest jobs" in `queue.ts`.
+ * Two special cases:
  *
- * A job with an id deletes that id's result. That must not make large batches slower in a queue without results, so they
- * first try a comparison that there are none. A job that fills a request leaves the result until it ends.
+ * - A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
+ *   millisecond is written before it, and stays until it expires. See "The largest jobs" in `README.md`.
+ * - A job with an id deletes that id's old result. A large batch first tries one comparison that the queue has no
+ *   results, which saves those deletions. A job that fills a request leaves the result until it ends.
  */
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';

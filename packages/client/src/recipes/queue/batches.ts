@@ -1,4 +1,8 @@
-/** Lets many jobs share a round trip. */
+/**
+ * Helpers for batching, because a round trip for each job would limit the throughput. `Batcher` collects items while a
+ * request is in flight, as in group commit. `chunksOf` splits items by the limits of a transaction. `Line` lets
+ * concurrent callers continue in FIFO order.
+ */
 import { requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
 
 /** Runs at most `runningMax` batches at once. Items that arrive meanwhile form the next one, so load makes it larger. */

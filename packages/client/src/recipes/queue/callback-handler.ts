@@ -1,6 +1,7 @@
 /**
- * Stops a worker whose handler is `(job, done) => …`, as in Bull. It returns before its work ends, so each job would
- * count as done. The number of parameters alone proves nothing, because `util.promisify` keeps it.
+ * Guards against a handler in the callback style of Bull, `(job, done) => …`. Such a handler returns before its work
+ * ends, so each job would count as done and be deleted. The worker stops with an error instead, and the job stays in
+ * the queue. The number of parameters alone proves nothing, because `util.promisify` keeps it.
  */
 import { invalidArgument } from '../../base/errors.js';
 

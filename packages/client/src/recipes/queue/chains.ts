@@ -1,20 +1,28 @@
 /**
- * A job that a worker holds cannot be replaced, so `replace` adds a second job, with a generated id. That one can be held
- * in turn. Such jobs form a *chain*. After `a` was replaced while it ran, and G is the generated id, the keys are:
+ * Makes `add(value, { id, replace: true })` work while a worker is running the job with that id.
+ *
+ * A running job cannot be overwritten, and the new value must not be lost. So `replace` adds a second job with a
+ * generated id, and marks the first as outdated: it may finish, but it is not retried. The second job can be replaced
+ * while it runs, too, so the jobs form a list, the *chain*. If `a` was replaced while it ran, and G is the generated
+ * id, the keys are:
  *
  * | key | value | meaning |
  * |---|---|---|
- * | `ids/%Ca` | `["a","G"]` | the members, with the newest value last |
- * | `ids/%La` | `{"chain":"a","replaced":"NAME"}` | the job with this name is outdated. A later job with the id is not |
- * | `ids/%LG` | `{"chain":"a"}` | |
+ * | `ids/%Ca` | `["a","G"]` | the chain: its members, with the newest last |
+ * | `ids/%La` | `{"chain":"a","replaced":"NAME"}` | the *link* of `a`: the job with this name is outdated. A later job with the id is not |
+ * | `ids/%LG` | `{"chain":"a"}` | the link of G |
  *
- * The *successor* of an outdated job is the next member that exists or is done. If there is one, an attempt that does not
- * end as done drops the job (`endings.ts`), and so does the next take after a crash. That empties `replaced`, and
- * the id then stands for the successor. Without room for this write, the job is just gone ("Full nodes" in `queue.ts`).
+ * The *successor* of an outdated job is the next member that exists or is done. If there is one, the outdated job is
+ * deleted (*dropped*) when its attempt ends in any way but success (`endings.ts`), or when it is taken again after a
+ * crash. That empties `replaced`, and the id then stands for the successor. Without room for this write, the job is
+ * just gone ("Full nodes" in `README.md`).
  *
- * A worker deletes the link of a job that is done, so it needs no room. Any other deletion leaves the link, and so do
- * earlier versions. A job that has vanished without a result is therefore no successor: in doubt, the outdated job runs.
- * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both compare its key.
+ * A member that is done must be told from one that was removed. So a worker deletes the link of a job that is done,
+ * which needs no room, and any other deletion leaves the link. Stored data of early versions can also have the link of
+ * a job that was done. A job that has vanished without a result is therefore no successor: in doubt, the outdated job
+ * runs.
+ *
+ * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both use compare-and-swap on its key.
  */
 import type { KeyValue } from '../../base/key-value.js';
 import { checkedMs } from '../../kv/call-options.js';

@@ -1,10 +1,12 @@
 /**
- * How many jobs a worker's next claim may ask for. A burst wakes several idle workers, and the first must leave some
- * jobs to the others. So a worker that was idle asks for one job, and then for as many as it has got since: 1, 1, 2.
- * After that it is busy, and has no limit.
+ * Limits how many jobs a worker asks for in its next claim, so that a burst is spread over the workers.
  *
- * With a rate, the size only goes on doubling: what a claim asks for in vain is missing for the other workers until it
- * is given back.
+ * A burst wakes several idle workers, and the first could take all jobs while the others stay idle. So a worker that
+ * was idle has a slow start, as in TCP: it asks for one job, and then for as many as it has got since: 1, 1, 2. After
+ * that it counts as busy, and has no limit.
+ *
+ * With a rate limit, the size goes on doubling instead. A claim reserves as much of the rate as it asks for, and the
+ * other workers lack the unused part until it is given back (`rate.ts`).
  */
 
 /** A worker was idle if it has waited this much longer than a slow network explains. */

@@ -1,7 +1,16 @@
 /**
- * Takes and ends jobs, many in one transaction. A worker holds a job by its mark, and all marks of a worker share one
- * lease. If the worker dies, they expire. Marks are only set where there is none, so two workers never hold the same job
- * while both can reach the servers.
+ * Locks jobs for a worker and releases them, many in one transaction.
+ *
+ * A job must run on one worker at a time, and become available again if that worker dies. So the worker takes a lock
+ * with a lease, like a job lock in BullMQ or an ephemeral key in etcd. The lock is the key `marks/NAME`, the job's
+ * *mark*. It is only written where there is none, so two workers never hold the same job while both can reach the
+ * servers. All marks of a worker share one lease, so one keep-alive renews them all, and all expire if the worker dies.
+ *
+ * `claim` lets the server choose the jobs, and `take` locks those that the client has chosen. `end` reports how an
+ * attempt went, and retries in an outage. If the answer to a claim is lost, its jobs are unlocked again.
+ *
+ * Longer than 400 lines because taking jobs, ending them and recovering from lost answers share the lease and its count
+ * of jobs.
  */
 import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { isTransient, mayHaveHappened } from '../../base/error-kinds.js';
@@ -325,7 +334,7 @@ export class Claimer {
     return hold.own ?? {};
   }
 
-  /** Without room, it leaves out what is optional. See "Full nodes" in `queue.ts`. */
+  /** Without room, it leaves out what is optional. See "Full nodes" in `README.md`. */
   async #sendAgain(hold: Hold, whole: Change, firstError: unknown): Promise<void> {
     const { prefix, lease } = hold.claim.shared;
     let doubt: unknown;

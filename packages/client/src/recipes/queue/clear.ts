@@ -1,7 +1,9 @@
 /**
- * Deletes all jobs in a state, a page at a time. It does not rely on one revision, because a full node compacts its
- * history early. The transactions only delete, so such a node takes them. No value is read, because for HTTP this
- * runs in a node.
+ * `queue.clear`: deletes all waiting, delayed or dead jobs, a page at a time.
+ *
+ * It must work on a full node, where it is needed most. Such a node compacts its history early, so the pages are not
+ * read at one revision. It refuses new data, so the transactions only delete. No value is read, because for HTTP
+ * requests this code runs in a node.
  */
 import { ClientError, invalidArgument, partlyDone } from '../../base/errors.js';
 import { throwFirstError } from '../../kv/many.js';

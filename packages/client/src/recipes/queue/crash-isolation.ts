@@ -1,16 +1,19 @@
 /**
- * Decides when the jobs of a worker start. After a crash, nobody knows which job has caused it, and usually none has. A
- * job becomes a suspect with its second crash, or if it has only one attempt left after a crash. Suspects run one at a
- * time, and a job that waits for its turn has stored that its attempt has not begun.
+ * Finds a poison job, one that crashes its process, without making dead letters of the jobs that ran beside it.
  *
- * The last attempt of a suspect runs without any other job, so that another job cannot make it a dead letter.
+ * With a `concurrency` above 1, a crash costs each running job an attempt. Nobody knows which job has caused it, and
+ * usually none has. If the same jobs always ran together again, all would run out of attempts. So this class decides
+ * when each job starts, and quarantines the *suspects*: jobs after their second crash, or with only one attempt left
+ * after a crash.
  *
- * Jobs can take hours, or wait for each other to fill a batch, so no wait exceeds the queue's `timeout`. Jobs that wait
- * take up the `concurrency`. Other `work` calls of the process are not held back.
- *
- * Before a job starts beside a last attempt, that attempt is *spared*: it does not count if the program dies. A job is
- * spared only once, or one that crashes late would never become a dead letter. Afterwards it goes behind the other
- * suspects.
+ * - Suspects run one at a time. A job that waits first stores that its attempt has not begun, so a crash costs it
+ *   nothing.
+ * - The last attempt of a suspect runs without any other job, so that another job cannot make it a dead letter.
+ * - No wait exceeds the queue's `timeout`, because jobs can take hours, or wait for each other to fill a batch. Jobs
+ *   that wait take up the `concurrency`. Other `work` calls of the process are not held back.
+ * - If a job has to start beside a last attempt after all, that attempt is *spared*: it does not count if the process
+ *   dies. A job is spared only once, or one that crashes late would never become a dead letter. Afterwards it goes
+ *   behind the other suspects.
  */
 import { Deferred } from '../../base/deferred.js';
 import type { Scheduled } from '../../base/deps.js';

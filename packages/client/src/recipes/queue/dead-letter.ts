@@ -1,4 +1,7 @@
-/** Lists, retries and deletes the dead letters of a queue. */
+/**
+ * The dead-letter queue: jobs that have run out of attempts or were buried, which BullMQ calls failed jobs. This file
+ * lists them, returns them to the queue and deletes them. `job.ts` writes them.
+ */
 import { keyAfter } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';

@@ -1,4 +1,7 @@
-/** The `signal` and `timeoutMs` of a call that needs several requests. */
+/**
+ * Deadline propagation. A call such as `retryAll` sends several requests, but its `timeoutMs` and `signal` are meant
+ * for the whole call. So each request gets the same signal, and the time that is left.
+ */
 import type { ClientClock } from '../../base/deps.js';
 import { ClientError } from '../../base/errors.js';
 import { type CallOptions, timeoutOf } from '../../kv/call-options.js';

@@ -1,4 +1,14 @@
-/** Ends attempts, many in one transaction. That of the next claim takes the first of them along. */
+/**
+ * Writes the outcomes of attempts (done, retry, dead letter) to the store: the queue's acknowledgements.
+ *
+ * A transaction for each job would limit the throughput, so outcomes that are reported together are batched. If the
+ * worker is about to claim more jobs, the first batch of finished jobs is piggybacked on that transaction. Jobs with
+ * adjacent keys are deleted as one range.
+ *
+ * A worker may have lost a job without knowing it. So each write is fenced: it succeeds only if the job still has this
+ * worker's mark (its lock), or if the mark has expired and nobody has taken the job since. If one job fails that check,
+ * the batch is sent again job by job, and only that job gets CONDITION_FAILED.
+ */
 import { isContentRefused, isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
 import { checkedMs } from '../../kv/call-options.js';
@@ -213,7 +223,7 @@ function changeOf(ending: Ending): Change {
 /**
  * At a quota, a transaction gets the room of the single keys that it deletes, and more if one has a lease. A result may
  * only take the room of its job, so the keys from the workers' reserve are deleted as ranges.
- * See "Full nodes" in `queue.ts`.
+ * See "Full nodes" in `README.md`.
  */
 function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobKeys, { result }: Change): void {
   if (result === undefined || key === job || key === pointer || key === options) txn.delete(key);

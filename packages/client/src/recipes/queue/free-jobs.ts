@@ -1,9 +1,13 @@
 /**
- * Finds the first jobs of a queue that have no mark, without reading the marked ones again and again.
+ * Finds the first available jobs in the client, for the cases in which the server cannot choose them (`taker.ts`).
  *
- * The invariant: at `#revision`, the only jobs up to `#cursor` without a mark are those in `#free`. Listing a page moves
- * the cursor, and a watch moves the revision. Only `jobs` and `marks` are read, so it does not matter who wrote them.
- * All of this is only a hint: the transaction that takes a job checks it.
+ * A job is available if it has no mark. Thousands of delayed or running jobs can come before the first such job, and
+ * listing them for each take would be slow. So this is a cache that is kept current by list and watch, like an informer
+ * in Kubernetes.
+ *
+ * The invariant: at `#revision`, the only jobs up to `#cursor` without a mark are those in `#free`. Listing a page
+ * moves the cursor, and a watch moves the revision. Only `jobs` and `marks` are read, so it does not matter who wrote
+ * them. The result is only a hint: the transaction that takes a job checks it.
  */
 import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';

@@ -1,4 +1,12 @@
-/** A job that this program has taken, and the count of its attempts. */
+/**
+ * `Hold` is the worker's internal state for one job that it has locked: keys, lease, abort signal and attempt number.
+ * The application sees it through `Job` (`job.ts`).
+ *
+ * It also counts the attempts, although a worker that crashes can write nothing. Each take raises the version of the
+ * key `tries`. The key `uncounted` says how many takes were no attempts, and how many reported a failure; the others
+ * were crashes. For example, on the fourth take, after one that was given back and one that failed, this is attempt 3,
+ * and one attempt has crashed.
+ */
 import type { AbortListeners } from '../../base/abort-listeners.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';

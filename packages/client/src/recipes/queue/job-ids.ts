@@ -1,7 +1,12 @@
 /**
- * What happens to new jobs that have an id. The key `ids/ID` names the job that has it. A producer reads this key, and its
- * transaction fails if the key has changed since, or if a worker has taken the job that it replaces. A job that is
- * held already gets a successor instead; see `chains.ts`.
+ * Deduplication and `replace` for new jobs that have a custom id.
+ *
+ * Jobs are stored by their position, so the key `ids/ID`, the *pointer*, is a unique index from the id to the job. If
+ * the id is in use, the new job is skipped as a duplicate, or with `replace` takes over the id.
+ *
+ * Producers can race with each other and with workers, so this is a compare-and-swap: a producer reads the pointer, and
+ * its transaction fails if that has changed since, or if a worker has taken the job to be replaced. A job that is
+ * running already cannot be replaced, and gets a successor instead (`chains.ts`).
  */
 import { requestBytesMax } from '@kvorum/protocol';
 import { escapeName } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -93,7 +98,7 @@ export async function readId(call: QueueCall<ProducerDeps>, id: string, replaces
 
 /**
  * Splits jobs that only fit into one transaction without their chains. Two ids of one chain cannot share one at all. A job
- * that has no room for its chain loses it in `states`; see "The largest jobs" in `queue.ts`.
+ * that has no room for its chain loses it in `states`; see "The largest jobs" in `README.md`.
  */
 export function splitForChains<Job extends NamedJob & NewJob>(
   deps: ProducerDeps,

@@ -1,4 +1,7 @@
-/** The JSON of a job, its progress and its result. */
+/**
+ * Encodes a job's value, progress and result as JSON, within a size limit. A progress or result that cannot be stored
+ * must not fail the job, so this file also makes the error that tells `onError` about it.
+ */
 import { toBytes } from '../../base/bytes.js';
 import { ClientError } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';

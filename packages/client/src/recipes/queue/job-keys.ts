@@ -1,7 +1,12 @@
 /**
- * The keys of a job. All are `queues/QUEUE/KIND/NAME`. The job's name begins with its position, so the keys under
- * `jobs` are in the order of delivery. The kinds `jobs`, `marks`, `tries` and `dead` are released: earlier clients
- * share a queue through them, and ignore the others. So nothing may rely on the others being there, or being cleaned up.
+ * The key layout of a queue: which keys a job has, how its name is built, and which keys are deleted with it.
+ *
+ * All keys are `queues/QUEUE/KIND/NAME`, such as `queues/mail/jobs/NAME` for the value and `queues/mail/marks/NAME` for
+ * the lock. The name begins with the job's position (due time, revision, random digits), so the keys under `jobs` sort
+ * in the order of delivery.
+ *
+ * This is a stored format. Jobs that early versions stored have only the kinds `jobs`, `marks`, `tries` and `dead`, and
+ * those versions left other kinds behind. So nothing may rely on the others being there, or having been cleaned up.
  */
 import { escapeName, queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { KeyValue } from '../../base/key-value.js';

@@ -1,4 +1,9 @@
-/** Calls that count and show the jobs of a queue. Each reads at one revision. */
+/**
+ * The read-only calls of a queue: `counts`, `get` and `list`.
+ *
+ * No key stores a job's state. It follows from several keys: for example, a job whose mark has a lease is active, and
+ * one whose mark has a ttl is delayed. So each call reads them as one snapshot, at one revision.
+ */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';

@@ -1,4 +1,9 @@
-/** Finds the jobs in a state, without reading the whole queue. The dashboard uses this file, too. */
+/**
+ * Finds a page of waiting, delayed or dead jobs without scanning the whole queue. The dashboard uses this file, too.
+ *
+ * A waiting job is a key under `jobs` without one under `marks`, and there is no index of those. So the two ranges are
+ * compared page by page, and a long run of marked jobs is skipped by a binary search over the counts of both.
+ */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
 import { digits, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeName } from './job-keys.js';
 import { endOf } from './queue-prefix.js';

@@ -1,4 +1,7 @@
-/** A job that was taken, and the ways to end its attempt. */
+/**
+ * `Job`, the object that a handler gets, and the ways to end its attempt: `done` (ack), `retry` (nack), `postpone` and
+ * `bury` (to the dead letters). This file decides which keys each of them writes, and `endings.ts` sends the writes.
+ */
 import { requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
@@ -228,7 +231,7 @@ async function burying(parts: JobParts<unknown>, reason: string, stack: string |
 }
 
 /**
- * Errors must not use up the reserve of workers ("Full nodes" in `queue.ts`). So an ordinary write
+ * Errors must not use up the reserve of workers ("Full nodes" in `README.md`). So an ordinary write
  * first takes the room for their text. Resolves with its key, which the ending must delete; undefined if it is refused.
  * A reason is written by a transaction, which with a lease may exceed a quota by 1 %, and at least by 64 KiB.
  */
@@ -259,7 +262,7 @@ function letterChange({ hold, isJson }: JobParts<unknown>, rest: string, room?: 
   if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
     return { sets: [{ key: dead, value: letter }], deletes: [uncounted, room], deletesJob: true };
   }
-  // See "The largest jobs" in `queue.ts`.
+  // See "The largest jobs" in `README.md`.
   const flags = [mark, oversized].map((key) => ({ key, value: '' }));
   return {
     sets: [{ key: dead, value: `{${rest}}` }, ...flags],

@@ -1,6 +1,6 @@
 /**
- * Deletes chains (`chains.ts`) that no job needs any more. `clear`, the deletion of dead letters and a crash can each leave
- * one behind, so every worker sweeps for them now and then.
+ * Garbage collection for the keys that link a replaced job to its replacement (`chains.ts`). `clear`, the deletion of
+ * dead letters and a crash can leave them behind when the jobs are gone, so each worker sweeps for them now and then.
  */
 import { unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { RecipeDeps } from '../recipe.js';

@@ -1,4 +1,7 @@
-/** The options for adding a job, and their checks. All functions throw INVALID_ARGUMENT. */
+/**
+ * The options for adding a job, such as `delay`, `priority` and `id`, and their validation before anything is sent. All
+ * functions throw INVALID_ARGUMENT.
+ */
 import { toBytes } from '../../base/bytes.js';
 import { invalidArgument } from '../../base/errors.js';
 import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';

@@ -1,6 +1,10 @@
 /**
- * Deletes `order` keys (see `adder.ts`) when their jobs are gone. A job that was added alone takes its key with it. Jobs
- * that were added together share a key and can end in any order, so each transaction reads whether any of them is left.
+ * Deletes `order` keys when their jobs are gone. Such a key tells later producers the time of the newest jobs, so that
+ * a slow clock cannot put a job ahead of them (`adder.ts`).
+ *
+ * A job that was added alone has its own key, which is deleted with it. Jobs that were added together share one, and
+ * can end in any order. There is no reference count: each transaction that deletes such a job also reads whether any of
+ * the others is left, and if none is, a second one deletes the key.
  */
 import type { Txn, TxnResult, TxnRows } from '../../kv/txn.js';
 import type { RecipeDeps } from '../recipe.js';

@@ -1,7 +1,9 @@
 /**
- * Stores the latest progress of one attempt, a few times a second at most. The key has the worker's lease, so it goes when
- * the worker dies. It is an ordinary write, because a transaction with a lease would use the workers' reserve.
- * See "Full nodes" in `queue.ts`.
+ * Stores what a running job reports with `job.progress`.
+ *
+ * A handler may report in a tight loop, so the writes are throttled: only the latest value is stored, a few times a
+ * second at most. The key has the worker's lease, so it disappears if the worker dies. It is a plain write, because a
+ * transaction with a lease would use up the space that is reserved for ending jobs ("Full nodes" in `README.md`).
  */
 import type { Scheduled } from '../../base/deps.js';
 import { ClientError } from '../../base/errors.js';

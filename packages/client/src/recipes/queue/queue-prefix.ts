@@ -1,4 +1,9 @@
-/** The prefix of all keys of a queue. In a sharded keyspace it has a tag, so every range below it has one slot. */
+/**
+ * Turns the name of a queue into the prefix of its keys, such as `queues/mail/`.
+ *
+ * A transaction cannot span shards. So in a sharded keyspace the name becomes a hash tag, as in Redis Cluster:
+ * `queues/{mail}/` puts all keys of the queue into one slot.
+ */
 import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { type RecipeDeps, refuseCache } from '../recipe.js';
 import { storedName } from '../stored-name.js';

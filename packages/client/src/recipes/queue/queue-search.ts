@@ -1,7 +1,9 @@
 /**
- * Finds queues by their keys, for the command and for a node's metrics. After a page that ends with a key of a queue, it
- * skips the other keys of that kind, so the number of jobs does not matter. It has to read them if another queue is among
- * them, as `mail/dead` is among the dead letters of `mail`.
+ * Lists the names of all queues, for the command and for a node's metrics.
+ *
+ * Queues are not registered anywhere, so they are found by their keys, with a skip scan: after a page that ends within,
+ * say, `queues/mail/jobs/`, the next one begins behind that folder. So the number of jobs does not matter. A folder has
+ * to be read through only if another queue is nested in it, as `mail/dead` is among the dead letters of `mail`.
  */
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import { queueNameIn } from '@kvorum/protocol/internal/recipe-keys.js';

@@ -1,4 +1,7 @@
-/** The few calls that list jobs and retry dead letters. The dashboard has them, too, over HTTP. Types only. */
+/**
+ * The small part of the client's interface that listing jobs and retrying dead letters need. The dashboard implements
+ * it over HTTP, and so can use the same code in a browser. Types only.
+ */
 import type { ClientClock } from '../../base/deps.js';
 import type { CallOptions } from '../../kv/call-options.js';
 import type { KeyList } from '../../kv/key-list.js';

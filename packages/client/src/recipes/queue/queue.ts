@@ -1,27 +1,8 @@
 /**
- * A job queue with at-least-once delivery. `job-keys.ts` describes the keys of a job, and which of them each state has.
- * Each step is one transaction, which many jobs can share:
+ * `Queue`, the public class of a job queue with at-least-once delivery. Its methods check their arguments, and pass the
+ * work to the other files of this folder.
  *
- * | step | in | compares | writes | deletes |
- * |---|---|---|---|---|
- * | add | `adder.ts` | `pointer` and its chain, if any; or no later `order` | `job`, `pointer`, `options`; `order` or a `mark` with a ttl | `result`; in a chain, `link` |
- * | replace | `job-ids.ts` | `pointer`, the old `tries` | as add | the old job, `result` |
- * | replace in a chain | the same | also the chain, a held job's `mark` | as add, the chain, each `link` | the old job if it is free, `result` |
- * | claim | `claimer.ts` | no pause, no `mark` | `mark` and `active` with a lease, `tries` | |
- * | done | `job.ts`, `endings.ts` | its own `mark` | `result` | the job, `pointer`, `link` |
- * | fail | the same | its own `mark`, `link` | `uncounted`, a `mark` with a ttl | without a delay, `mark` |
- * | bury | the same | its own `mark`, `link` | `dead` | the job, but not `options` |
- * | drop, instead of fail or bury | `endings.ts`, `chains.ts` | its own `mark`, `link`, the successor's `pointer` | `link` | the job, `pointer`, `result` |
- * | retry | `dead-letter.ts` | `dead` | `job` | `dead` |
- * | run now | `run-now.ts` | `mark` | `job` and `options` under a new name, `pointer` | `mark`, the old name |
- * | clear | `clear.ts` | the key that shows the state | | the job, `pointer`, `result` |
- *
- * **Full nodes.** Workers must be able to empty a queue where a disk, the memory or a quota is full. So a step that takes
- * or ends a job needs only deletions, and the keys that have a reserve (`core/src/kv/room.ts`). All else, such as results,
- * progress and the details of errors, needs ordinary room, and the step goes on without it.
- *
- * **The largest jobs.** A job that an earlier release accepted must still fit into a request, in each step. So a step
- * leaves out the keys that have no room beside the value, or leaves the value where it is.
+ * Start with `README.md` in this folder, which follows a job through those files.
  */
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';

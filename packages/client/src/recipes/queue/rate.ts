@@ -1,9 +1,12 @@
 /**
- * The `rate` of workers: a counter of the jobs that were taken, which expires at the end of its window. The transaction
- * that takes jobs also counts them, so a job is either taken and counted, or untouched.
+ * The `rate` option of workers: a fixed-window rate limiter that all workers of a queue share.
  *
- * A claim counts as many jobs as it asks for, and its worker gives back those that it did not get. If it cannot,
- * the window allows fewer jobs. Workers with the same `per` share a counter, and each applies its own `limit`.
+ * The window is a counter of the jobs that were taken, and it expires at the window's end. The transaction that takes
+ * jobs also increments it, so a job is either taken and counted, or untouched.
+ *
+ * A worker does not know how many jobs its claim will get. So it reserves as many as it asks for, and refunds the rest:
+ * if it asks for 8 and gets 3, it gives back 5. If the refund fails, the window allows fewer jobs. Workers with the
+ * same `per` share a counter, and each applies its own `limit`.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';

@@ -1,4 +1,7 @@
-/** Turns whatever a job has thrown into the text of its dead letter, and its stack. */
+/**
+ * Turns whatever a handler has thrown into the error text and stack that are stored with the failed job. JavaScript can
+ * throw any value, also a huge or cyclic one, so both are cut to a size that can be stored.
+ */
 import { toBytes } from '../../base/bytes.js';
 
 /** Longer text is cut, so that the letter can be stored. */

@@ -1,4 +1,7 @@
-/** Stores and lists repeating jobs. Each is one key with its next tick, for which `ticker.ts` adds a job. */
+/**
+ * Stores and lists repeating jobs, which are cron jobs, or job schedulers in BullMQ. Each is one key with the schedule,
+ * the value and the time of the next run, its *tick*. When that time comes, `ticker.ts` adds an ordinary job.
+ */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';

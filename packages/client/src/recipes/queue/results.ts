@@ -1,10 +1,12 @@
 /**
- * Waits for the end of a job, and follows its progress.
+ * Lets a producer wait for the result of a job, like `waitUntilFinished` in BullMQ, and follow its progress.
  *
  * A caller watches only the keys of its own job, so its cost does not grow with the queue's traffic. When the key under
- * `jobs` is deleted, it reads the queue at that revision. So it gets the result even if that has expired since, or if the id
- * was added again. If the id then belongs to another job, as after `replace`, it goes on with that one. So it does
- * with the successor of a job that was dropped (`chains.ts`).
+ * `jobs` is deleted, it reads the outcome at the revision of that deletion (an MVCC snapshot read). So it gets the
+ * result even if that has expired since, or if the id was added again.
+ *
+ * If the job was replaced, the caller goes on waiting for the replacement: the job that has the id now, or the
+ * successor in its chain (`chains.ts`).
  */
 import type { Scheduled } from '../../base/deps.js';
 import { isTransient } from '../../base/error-kinds.js';

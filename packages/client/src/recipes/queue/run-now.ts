@@ -1,7 +1,10 @@
 /**
- * Ends the delay of a job. The name of a delayed job has the time when it is due, so in a busy queue it would still wait
- * until then. It therefore gets the name of a job that is due now, and keeps its id by a pointer. A job in a backoff keeps
- * its place. So does one that cannot be written again, because it fills a request or there is no room.
+ * `queue.runNow`: makes a delayed job available at once, like `promote` in BullMQ.
+ *
+ * Deleting the mark that delays the job is not enough. Its key sorts by the time when it was due, so in a busy queue it
+ * would still wait until then. So the job is rewritten under the name of a job that is due now, and the key `ids/ID`
+ * keeps its id valid. A job in a backoff keeps its name and position. So does one that cannot be rewritten, because it
+ * fills a request or there is no room.
  */
 import { wallMs } from '../recipe.js';
 import { findCurrentJob } from './chains.js';
@@ -9,7 +12,7 @@ import { type JobKeys, keysOf, nameAt, placeOf, PRIORITY_MS } from './job-keys.j
 import { readerAt, revisionOf } from './job-lists.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 
-/** See "Full nodes" and "The largest jobs" in `queue.ts`. */
+/** See "Full nodes" and "The largest jobs" in `README.md`. */
 const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE']);
 
 /** False if no delayed job has this id. */

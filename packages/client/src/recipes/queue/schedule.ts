@@ -1,4 +1,7 @@
-/** When the ticks of a repeating job are. Pure: the caller passes the time, in milliseconds since 1970. */
+/**
+ * Validates the schedule of a repeating job, an interval or a cron pattern with a time zone, and computes the time of
+ * its next run. Pure: the caller passes the current time, in milliseconds since 1970.
+ */
 import { Cron } from 'croner';
 import { invalidArgument } from '../../base/errors.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';

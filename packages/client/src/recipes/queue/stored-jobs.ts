@@ -1,4 +1,7 @@
-/** Finds and removes a job by its id, without taking it. */
+/**
+ * Looks up a job by its id, and removes it unless a worker is running it. A worker could take the job between the check
+ * and the deletion, so the deletion is a compare-and-swap on the key `tries`, which each take writes.
+ */
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
 import { type JobKeys, keysOf, keysToDelete, pointerOf } from './job-keys.js';

@@ -1,6 +1,7 @@
 /**
- * The values of the keys `dead/NAME` and `repeat/NAME`. The dashboard uses this file, too. A job stays text here,
- * because parsing would round its numbers.
+ * The stored JSON formats of dead letters (`dead/NAME`) and repeating jobs (`repeat/NAME`), and the writes that retry
+ * or delete a dead letter. The dashboard uses this file, too. A job's value stays text here, because parsing would
+ * round large numbers.
  */
 import { type JobKeys, keysToDelete, type OwnOptions } from './job-keys.js';
 import type { Schedule } from './schedule.js';

@@ -1,12 +1,17 @@
 /**
- * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
- * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
+ * The fetch loop of a queue: gets jobs from the servers, and hands them to the waiting callers of `take` and `work`, in
+ * order of arrival.
  *
- * Usually the server chooses the jobs, in a claim. In two cases `free-jobs.ts` finds them, and workers compete for
- * them: while this worker runs a job whose lease is lost, and after a claim has found no room.
+ * If each caller fetched for itself, a `concurrency` of 100 would cost 100 requests and 100 long polls. So one loop
+ * serves all callers of a client, and they share its round trips, its wait and its lease. It does not prefetch: it
+ * takes no job that nobody is waiting for.
  *
- * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
- * work on one half while this program works on the other.
+ * Usually the server chooses the jobs, in a transaction step called a claim. In two cases `free-jobs.ts` finds them,
+ * and workers compete for them: while this worker still runs a job whose lease is lost, which a claim could hand it
+ * again, and after a claim has found no room.
+ *
+ * With a high concurrency, the requests are pipelined: the callers are served in two halves, each with its own
+ * transaction, so that the server works on one half while this program works on the other.
  *
  * Longer than 400 lines because both ways to find jobs share the waiters, their deadlines and the two halves.
  */
@@ -258,7 +263,7 @@ export class Taker {
   async #round(history: History): Promise<void> {
     const mayClaim = this.#deps.clock.nowMs() >= this.#noClaimsUntilMs;
     const isFull = !mayClaim && this.#rate === undefined;
-    // The running jobs need the rest of the room to end. See "Full nodes" in `queue.ts`.
+    // The running jobs need the rest of the room to end. See "Full nodes" in `README.md`.
     if (isFull && this.#working.size > 0)
       return pause(this.#deps, NO_CLAIMS_MS, new Promise<void>((resolve) => (this.#onIdle = resolve)));
     const prefix = await this.prefix();

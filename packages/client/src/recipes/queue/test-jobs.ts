@@ -1,4 +1,7 @@
-/** What the workers of a test node tell it. They know such a node by its clock, so the public `ClientDeps` need no field. */
+/**
+ * A hook for the test node, whose clock is virtual: it has to know which handlers are still running. Workers register
+ * them here. The map is keyed by that node's clock, so that the public `ClientDeps` need no field for it.
+ */
 import type { ClientClock } from '../../base/deps.js';
 import type { Hold } from './hold.js';
 

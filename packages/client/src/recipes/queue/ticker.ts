@@ -1,12 +1,16 @@
 /**
- * Adds a job for each tick of a repeating job. Any worker can do this. One transaction compares the key of the repeating
- * job, adds the job and stores the following tick, so exactly one worker succeeds.
+ * The scheduler of repeating jobs: when a run (a *tick*) is due, it adds an ordinary job for it.
  *
- * So that they do not all try, a worker that has lost all ticks of a round stands by: it only tries a tick that is
- * overdue. The winner goes on, so a tick is late only after that worker has stopped, or has lost a round to `repeat`
- * or `removeRepeating`. A worker begins with one tick in a round, and doubles that number while it loses none.
+ * Every worker runs a scheduler, and there is no leader election, but each tick must add only one job. So one
+ * transaction does a compare-and-swap on the key of the repeating job: it adds the job and stores the following tick.
+ * Exactly one worker succeeds.
  *
- * Workers of one client need not wait that long: when the winner stops, it tells the others, and they compete again.
+ * To avoid a thundering herd at each tick, a worker that has lost all ticks of a round becomes a standby, which only
+ * tries a tick that is overdue. The winner goes on, so a tick is late only after that worker has stopped, or has lost a
+ * round to `repeat` or `removeRepeating`. A worker begins with one tick in a round, and doubles that number while it
+ * loses none.
+ *
+ * Standbys in the same client need not wait that long: when the winner stops, it tells them, and they compete again.
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';

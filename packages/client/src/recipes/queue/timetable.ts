@@ -1,4 +1,7 @@
-/** The repeating jobs of a queue, in the order of their next ticks. A tick does not touch those that are due later. */
+/**
+ * A priority queue of the repeating jobs in a worker's memory, ordered by the time of their next run. With it,
+ * `ticker.ts` finds those that are due without looking at all the others.
+ */
 import type { KeyValue } from '../../base/key-value.js';
 import { repeatOf } from './stored-values.js';
 

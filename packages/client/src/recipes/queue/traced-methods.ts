@@ -1,4 +1,7 @@
-/** The methods of a queue that get a span: all but `work` and `progress`, which last. A test finds a missing one. */
+/**
+ * The methods of a queue that get an OpenTelemetry span: all but `work` and `progress`, which can run for hours. A test
+ * fails if a method is missing here.
+ */
 export const tracedMethods = [
   'add',
   'addMany',

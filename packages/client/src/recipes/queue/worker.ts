@@ -1,4 +1,10 @@
-/** `take` and `work` of a queue. */
+/**
+ * The consumer: `queue.take`, which returns one job, and `queue.work`, which runs a handler for each job.
+ *
+ * `work` starts one loop for each unit of `concurrency`. A loop gets a job from `taker.ts`, runs the handler within its
+ * time limit, and reports success or failure; a failed job is retried after a backoff. A job that is out of attempts
+ * after a crash, or is not JSON, becomes a dead letter without running.
+ */
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
 import { checkTimeout } from '../../base/integer-options.js';
