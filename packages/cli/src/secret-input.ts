@@ -1,6 +1,6 @@
 /** Reads passwords and tokens from a prompt, a file or standard input. No message contains them. */
 import { createInterface } from 'node:readline';
-import { decodeText } from '@kvorum/server/options/decode-text.js';
+import { decodeText } from '@kvorum/server/internal/env/decode-text.js';
 import { CommandError, usageError, wordsOf } from './command-error.js';
 import { readInput, readSmallFile } from './input.js';
 import type { Terminal } from './terminal.js';

@@ -49,6 +49,7 @@ test('get loads the client and no other command', async (context) => {
     'croner',
     'grpc',
     'protocol',
+    'server/dist/env',
     'server/dist/node/version.js',
     'server/dist/options',
   ]);

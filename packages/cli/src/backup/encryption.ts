@@ -1,7 +1,7 @@
 /** The keys of age on the command line, and reading an encrypted backup. No message has a secret key. */
 import type { AgeFailure } from '@kvorum/server/internal/env/real-age.js';
 import { isIdentity, recipientProblem } from '@kvorum/server/options/age-keys.js';
-import { decodeText } from '@kvorum/server/options/decode-text.js';
+import { decodeText } from '@kvorum/server/internal/env/decode-text.js';
 import { Option } from 'commander';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { readSmallFile } from '../input.js';

@@ -1,5 +1,5 @@
 /** Reads the configuration file, and ends the command if the configuration is invalid. */
-import { decodeText } from '@kvorum/server/options/decode-text.js';
+import { decodeText } from '@kvorum/server/internal/env/decode-text.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { readFileStart } from '../input.js';
 import { loadSettings, type Settings, type SettingsCheck, type Sources } from './settings.js';

@@ -1,6 +1,6 @@
 /** What `kvorum import` reads. It is read several times: to check all of it, and then to write it. */
 import type { FileHandle } from 'node:fs/promises';
-import { encodingOf } from '@kvorum/server/options/decode-text.js';
+import { encodingOf } from '@kvorum/server/internal/env/decode-text.js';
 import type { Progress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { checkLimits } from './check-entries.js';

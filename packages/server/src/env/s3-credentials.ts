@@ -1,7 +1,7 @@
 /** Reads the keys for S3 from a file like `~/.aws/credentials`, or from one with the variables of the same names. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { decodeText } from '../options/decode-text.js';
+import { decodeText } from './decode-text.js';
 import { systemWords } from '@kvorum/protocol';
 import { BucketError } from './bucket.js';
 

@@ -8,7 +8,7 @@ import { KvorumError, systemWords } from '@kvorum/protocol';
 import { DiskError } from '../env/disk.js';
 import type { Env, Random } from '../env/env.js';
 import { encodeRow } from '../registry/row-codec.js';
-import { decodeText } from '../options/decode-text.js';
+import { decodeText } from '../env/decode-text.js';
 import { OptionError, optionProblem } from '../options/option-error.js';
 import type { StoredRights } from '../storage/snapshots/backup-rights.js';
 import type { OwnChange } from './changes.js';

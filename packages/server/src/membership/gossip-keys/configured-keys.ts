@@ -2,7 +2,7 @@
 import { systemWords } from '@kvorum/protocol';
 import type { Disk } from '../../env/disk.js';
 import { DiskError } from '../../env/disk.js';
-import { decodeText } from '../../options/decode-text.js';
+import { decodeText } from '../../env/decode-text.js';
 import type { ResolvedNodeOptions } from '../../options/node-options.js';
 import { type OptionProblem, optionProblem } from '../../options/option-error.js';
 import { GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
