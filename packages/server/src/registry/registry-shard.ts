@@ -5,9 +5,10 @@
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeCompact, encodePut } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
+import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import type { KeyRange, Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { CommandResult, FailureReason } from '../shard/outcome.js';
+import { type CommandResult, definite, type FailureReason } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { type BuiltRegistry, buildRegistry, type StoredRow } from './build-registry.js';
 import type { Registry } from './registry.js';
@@ -70,6 +71,10 @@ export class RegistryShard {
 
   /** @param write one row, or an encoded transaction */
   put(write: RowWrite | Uint8Array, timeoutMs: number): Promise<CommandResult> {
+    const machine = this.#shard.machine();
+    // A new shard's first leader raises the level at once. Until then, it takes no transactions and writes no checksums.
+    if (typeof machine !== 'string' && machine.featureLevel === FEATURE_LEVEL_MIN)
+      return Promise.resolve(definite('noLeader'));
     const command = write instanceof Uint8Array ? write : encodeRowWrite(write);
     return new Promise((resolve) => this.#shard.propose(command, timeoutMs, resolve));
   }

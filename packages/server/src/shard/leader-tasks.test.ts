@@ -253,7 +253,7 @@ function setup(ownLevel = 8) {
     get machine() {
       return state.machine;
     },
-    outbox: { featureLevelOf: (id: number) => state.levels.get(id) },
+    outbox: { featureLevelOf: (id: number, mayBeAway: boolean) => state.levels.get(id) ?? (mayBeAway ? 8 : undefined) },
   };
   const entries = {
     propose: (batches: readonly (readonly Uint8Array[])[]) => {
@@ -304,6 +304,14 @@ test('the base level is proposed while members are away, and the next one when t
   state.levels.set(2, 8);
   raiser.tick();
   assert.deepEqual(proposed.slice(1), [[[encodeSetFeatureLevel(8)]]]);
+});
+
+test('a new shard gets the level of the last handshake of a member that is away', () => {
+  const { state, proposed, raiser } = setup();
+  state.machine = { featureLevel: 1, historyId: 5 };
+  state.levels.delete(2);
+  raiser.beginTerm();
+  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(8)]]]);
 });
 
 test('the lowest level counts; a higher one follows when the last member supports it; a new term asks again', () => {

@@ -13,7 +13,7 @@ import {
   encodeSetHistoryId,
 } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import { BASE_LEVEL, HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -178,7 +178,8 @@ export interface LevelledReplica extends Pick<Replica, 'isLeader'> {
 /**
  * Raises the feature level of the shard: to the base level at once, because a node without it cannot connect, and
  * further once every member, voter or learner, is connected and supports a higher one. A member that is away counts as
- * having the base level, because it may return with an older version.
+ * having the base level, because it may return with an older version. In a new shard its last handshake counts, so that
+ * a new cluster does not behave like an old one.
  *
  * From level 4 on, it also draws an id for a history that has none: a new, restored, recovered or upgraded one.
  */
@@ -229,13 +230,14 @@ export class FeatureLevelRaiser {
 
   /** The newest level that all members support; 0 while unknown. */
   #levelOfAll(): number {
-    const { raw, outbox } = this.#replica;
+    const { raw, outbox, machine } = this.#replica;
+    const isNew = machine?.featureLevel === FEATURE_LEVEL_MIN;
     const { pendingConfIndex, applied } = raw.basicStatus();
     // A pending change may add a member whose level is unknown. Entries of earlier terms count as such.
     // That is over in a moment, so a new shard need not pass through the base level.
     if (pendingConfIndex > applied) return 0;
     const { voters, votersOutgoing, learners } = raw.confState();
     const others = [...voters, ...votersOutgoing, ...learners].filter((id) => id !== raw.id);
-    return Math.min(this.#ownLevel(), ...others.map((id) => outbox.featureLevelOf(id) ?? BASE_LEVEL));
+    return Math.min(this.#ownLevel(), ...others.map((id) => outbox.featureLevelOf(id, isNew) ?? BASE_LEVEL));
   }
 }

@@ -59,11 +59,9 @@ export class Outbox {
     return this.#transport()?.isConnected(nodeId) === true;
   }
 
-  /** The newest feature level that a node supports, from its handshake; undefined while it is not connected. */
-  featureLevelOf(nodeId: number): number | undefined {
-    const transport = this.#transport();
-    if (transport?.isConnected(nodeId) !== true) return undefined;
-    const introduction = transport.introductionOf(nodeId);
+  /** The newest feature level that a node supports, from its last handshake. Undefined if it is not connected, unless `mayBeAway`. */
+  featureLevelOf(nodeId: number, mayBeAway: boolean): number | undefined {
+    const introduction = mayBeAway || this.isConnected(nodeId) ? this.#transport()?.introductionOf(nodeId) : undefined;
     return introduction && featureLevelOf(introduction.protocolMax);
   }
 }
