@@ -77,21 +77,6 @@ test('connections above connectionsMax are closed at once', async (context) => {
   first.destroy();
 });
 
-test('limitConnections refuses new connections, and keeps the open ones', async (context) => {
-  const { port, listener, runtime } = await startOwnServer(context);
-  const newClient = () => new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port }) });
-  const [first, refused, second] = [newClient(), newClient(), newClient()];
-  const say = (client: GrpcClient) => client.unary(echoMethod('Say'), Uint8Array.of(1));
-  await say(first);
-  listener.limitConnections(1);
-  await assert.rejects(say(refused));
-  await refused.close();
-  await say(first);
-  listener.limitConnections(2);
-  await say(second);
-  await Promise.all([first.close(), second.close()]);
-});
-
 test('closing ends connections that have not sent anything yet', async (context) => {
   const { port, listener } = await startOwnServer(context);
   const socket = connect(port);

@@ -107,11 +107,6 @@ export class GrpcListener {
     return { host: listening.host, port: listening.port };
   }
 
-  /** Sets `connectionsMax` for new connections. Those that are open stay. */
-  limitConnections(connectionsMax: number): void {
-    this.#server.maxConnections = connectionsMax;
-  }
-
   /**
    * Stops listening and drains the gRPC server. HTTP/1.1 connections belong to the HTTP server. Can be called more than
    * once.

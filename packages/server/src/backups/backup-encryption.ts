@@ -6,9 +6,6 @@ import type { Env } from '../env/env.js';
 import { ignore } from '../service/streams.js';
 import { type BackupContent, verifyBackup } from '../storage/snapshots/verify-backup.js';
 
-/** After `.backup` in the name of an encrypted file. */
-export const ENCRYPTED_ENDING = '.age';
-
 /**
  * The encrypted backup. It ends only if the backup is complete and correct, and otherwise throws as `verifyBackup` does.
  * Read it to its end, or leave its loop.

@@ -35,8 +35,8 @@ const PAUSE_MS = 200;
 /** How often one shard is read. A rolling restart can interrupt it once for each replica. */
 const READS_MAX = 10;
 
-/** Another attempt may help. Earlier versions answer INTERNAL when the replica moves during a backup. */
-const passingCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'TIMEOUT', 'TOO_MANY_REQUESTS', 'INTERNAL']);
+/** Another attempt may help. */
+const passingCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'TIMEOUT', 'TOO_MANY_REQUESTS']);
 
 /** These errors are not about one keyspace, so they end the backup. */
 const requestCodes: ReadonlySet<string> = new Set([

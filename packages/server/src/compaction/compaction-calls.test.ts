@@ -5,7 +5,7 @@ import {
   type CompactionAnswer,
   type CompactionQuestion,
   type Hold,
-  holderText,
+  blockerText,
   type Lacking,
   type Needs,
 } from '../membership/history-holds.js';
@@ -40,7 +40,7 @@ class Rig {
     },
     lack: () => undefined,
     refusal: () => this.refusal,
-    onGaveWay: (holder, { nodeId, lack }) => this.gaveWay.push(`${holderText(holder)} to the ${lack} of ${nodeId}`),
+    onGaveWay: (holder, { nodeId, lack }) => this.gaveWay.push(`${blockerText(holder)} to the ${lack} of ${nodeId}`),
     compactRevision: () => this.compactRevision,
   });
 
@@ -88,8 +88,6 @@ test('idle readers give way only if a node lacks room, and never those that adva
     [{ neededFrom: 20, holds: [idle('list', 20), active('list', 20)] }, 20, 20, []],
     // Later pages hold nothing longer than their first one does.
     [{ neededFrom: 100, holds: [active('list', 20)] }, 100, 100, []],
-    // An older version does not say whether its readers advance.
-    [{ neededFrom: 20 }, 20, 20, []],
     // Nothing is left to delete before the reader that advances.
     [{ neededFrom: 5, holds: [idle('watch', 5), active('list', 10)] }, 5, 10, []],
   ];

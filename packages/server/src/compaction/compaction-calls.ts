@@ -42,7 +42,7 @@ export interface CompactionCallsDeps {
   readonly lack: () => Lack | undefined;
   /** The node and the resource for which this one refuses writes as a leader, if deleted history could help. */
   readonly refusal: () => Lacking | undefined;
-  readonly onGaveWay: (holder: Blocker, lacking: Lacking) => void;
+  readonly onGaveWay: (blocker: Blocker, lacking: Lacking) => void;
   readonly compactRevision: () => number;
 }
 
@@ -105,7 +105,7 @@ export class CompactionCalls {
     for (const [nodeId, answer] of answers) {
       const silent = answer === undefined && waitsForSilent ? this.#holdOfSilent(nodeId) : [];
       forAll = Math.min(forAll, answer?.neededFrom ?? silent[0]?.from ?? revision);
-      holds.push(...(answer === undefined ? silent : holdsIn(answer, revision)).map((hold) => ({ ...hold, nodeId })));
+      holds.push(...(answer?.holds ?? silent).map((hold) => ({ ...hold, nodeId })));
       if (answer?.lack !== undefined) short ??= { nodeId, lack: answer.lack };
     }
     this.#lacksRoom = short !== undefined;
@@ -117,8 +117,8 @@ export class CompactionCalls {
     const active = skipsIdle ? lowestOf(holds.filter(({ isIdle }) => !isIdle)) : undefined;
     const allowed = skipsIdle ? Math.max(forAll, active?.from ?? revision) : forAll;
     if (skipsIdle && allowed > Math.max(forAll, compactRevision)) this.#giveWay(holds, allowed, lacking);
-    const holder = allowed < revision ? (active ?? lowestOf(holds)) : undefined;
-    if (waitsForSilent) this.#waitsFor = holder && { nodeId: holder.nodeId, kind: holder.kind };
+    const blocker = allowed < revision ? (active ?? lowestOf(holds)) : undefined;
+    if (waitsForSilent) this.#waitsFor = blocker && { nodeId: blocker.nodeId, kind: blocker.kind };
     return { revision: allowed, isUrgent: lacking !== undefined };
   }
 
@@ -161,9 +161,4 @@ export class CompactionCalls {
     const isIdle = Math.max(silentMs, unconnectedMs(nodeId)) >= MOVING_MS;
     return silentMs < HELD_MS_MAX ? [{ kind: 'node', from: 0, isIdle }] : [];
   }
-}
-
-/** Readers about which the answer says no more may all advance. */
-function holdsIn({ neededFrom, holds }: Needs, revision: number): readonly Hold[] {
-  return holds ?? (neededFrom < revision ? [{ kind: 'reader', from: neededFrom, isIdle: false }] : []);
 }

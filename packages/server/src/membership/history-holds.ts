@@ -1,12 +1,12 @@
 /** Who keeps a compaction from deleting old revisions, and how to say that to other nodes and to people. Pure. */
 import { boolean, count, list, type Message, object, oneOf, optional, orElse } from '../registry/json-fields.js';
 
-/** `node`: one that does not answer. `reader`: a watch or list about which its node says no more. */
-const holderKinds = ['watch', 'list', 'node', 'reader'] as const;
+/** `node`: one that does not answer. */
+const blockerKinds = ['watch', 'list', 'node'] as const;
 
 export interface Blocker {
   readonly nodeId: number;
-  readonly kind: (typeof holderKinds)[number];
+  readonly kind: (typeof blockerKinds)[number];
 }
 
 export interface Hold extends Pick<Blocker, 'kind'> {
@@ -20,7 +20,7 @@ export interface Hold extends Pick<Blocker, 'kind'> {
 export interface Needs {
   /** How far the compaction may go while there is room. */
   readonly neededFrom: number;
-  /** How far it may go otherwise: to the first hold that is not idle. */
+  /** How far it may go otherwise: to the first hold that is not idle. Undefined on a node without a replica. */
   readonly holds?: readonly Hold[] | undefined;
 }
 
@@ -33,20 +33,18 @@ export interface Lacking {
   readonly lack: Lack;
 }
 
-const holderKind = orElse(oneOf(holderKinds), 'reader' as const);
-
 /** Without `shard`, it is about the default keyspace. `waitsFor`: whom the last question was held up by. */
 export const compactionQuestion = {
   revision: count(1),
   shard: optional(count(1)),
-  waitsFor: optional(object({ nodeId: count(1), kind: holderKind })),
+  waitsFor: optional(object({ nodeId: count(1), kind: oneOf(blockerKinds) })),
 };
 export type CompactionQuestion = Message<typeof compactionQuestion>;
 
 export const compactionAnswer = {
   neededFrom: count(0),
   hasEtcdClients: optional(boolean),
-  holds: optional(list(object({ kind: holderKind, from: count(0), isIdle: boolean }))),
+  holds: optional(list(object({ kind: oneOf(blockerKinds), from: count(0), isIdle: boolean }))),
   /** What the node is about to run out of because compactions wait. */
   lack: orElse(oneOf(lacks), undefined),
 };
@@ -69,15 +67,15 @@ export function lowestOf<T extends Hold>(holds: readonly T[]): T | undefined {
 }
 
 /** `a watch on node 2`, or `node 2`. */
-export function holderText({ nodeId, kind }: Blocker): string {
-  return kind === 'node' ? `node ${nodeId}` : `a ${kind === 'reader' ? 'watch or list' : kind} on node ${nodeId}`;
+export function blockerText({ nodeId, kind }: Blocker): string {
+  return kind === 'node' ? `node ${nodeId}` : `a ${kind} on node ${nodeId}`;
 }
 
 /** For `health`, in place of the advice to add room. */
-export function holderAdvice(holder: Blocker): string {
+export function blockerAdvice(blocker: Blocker): string {
   const wayOut =
-    holder.kind === 'node'
+    blocker.kind === 'node'
       ? 'It does not answer, and the wait ends within seconds'
       : 'Stop that reader, such as an export, or wait: it ends after five minutes at the latest';
-  return `Old versions take the room, because their compaction waits for ${holderText(holder)}. ${wayOut}`;
+  return `Old versions take the room, because their compaction waits for ${blockerText(blocker)}. ${wayOut}`;
 }

@@ -318,7 +318,7 @@ export class RunningNodeInfo implements NodeInfo {
     // What is the same on all replicas of a shard, only its leader reports.
     const led = served.all.filter(({ replica }) => replica.isLeader);
     const undecided = this.#replicas().filter(({ isServing, comparison }) => isServing && comparison.isUndecided());
-    const advice = served.holderAdvice();
+    const advice = served.blockerAdvice();
     const disks = voterSpaceWarnings(served.all, advice.voters);
     const isHealth = reader === 'health';
     const ownDisk =

@@ -8,7 +8,7 @@ import type { PeersPart } from '../cluster/cluster-parts.js';
 import type { Timer } from '../env/env.js';
 import { snapshotCall, timeMarksCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
-import { holderAdvice, type Lack } from '../membership/history-holds.js';
+import { blockerAdvice, type Lack } from '../membership/history-holds.js';
 import { isFull } from '../placement/node-choice.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { ReadScheduler } from '../service/read-scheduler.js';
@@ -88,10 +88,10 @@ export class ServedShards {
   }
 
   /** For `health`: by what this node lacks because compactions wait, or a voter that stops its writes. */
-  holderAdvice(): HolderAdvice {
+  blockerAdvice(): HolderAdvice {
     const { holder, lack } = this.#shared.room;
     if (holder === undefined) return {};
-    const advice = holderAdvice(holder);
+    const advice = blockerAdvice(holder);
     const isCause = ({ compactions, voterSpace }: ServedShard) =>
       compactions.lacksRoom && voterSpace.refusal !== undefined;
     return { ...(lack && { [lack]: advice }), ...(this.all.some(isCause) && { voters: advice }) };

@@ -115,7 +115,7 @@ interface WatchPiece extends Kv.WatchBatch {
 }
 
 export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
-  // Earlier versions refuse `isLarge`, and the router counts the stream.
+  // The node that has the connection counts the stream, so the replica's node must not.
   portable: ({ isLarge: _isLarge, ...options }) => ({ ...options, connection: undefined }),
   guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch) }),
   split: (watch) => new WatchSource(watch),

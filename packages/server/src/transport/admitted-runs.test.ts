@@ -29,9 +29,9 @@ function setUp(running: Record<string, string>) {
   return { seen, admits, runs };
 }
 
-test('a node that was reached at its address is admitted without a question, also in an older version', async () => {
+test('a node that was reached at its address is admitted without a question', async () => {
   const { seen, admits } = setUp({});
-  assert.ok((await admits('x', 'a:1', true)) && (await admits('y', 'a:1', true)) && (await admits('', '', true)));
+  assert.ok((await admits('x', 'a:1', true)) && (await admits('y', 'a:1', true)));
   assert.deepEqual(seen.asked, []);
 });
 
@@ -69,15 +69,13 @@ test('a process at a new address is admitted after one question, if nobody or th
   }
 });
 
-test('a second process is refused as long as the first answers, also if that has an older version', async () => {
-  for (const first of ['x', '']) {
-    const running: Record<string, string> = { 'a:1': first };
-    const { seen, admits } = setUp(running);
-    assert.deepEqual([await admits('copy', 'b:1'), await admits('copy', 'b:1')], [false, false]);
-    assert.deepEqual([seen.replaced, seen.wrong], [0, ['b:1', 'b:1']]);
-    delete running['a:1'];
-    assert.ok(await admits('copy', 'b:1'));
-  }
+test('a second process is refused as long as the first answers', async () => {
+  const running: Record<string, string> = { 'a:1': 'x' };
+  const { seen, admits } = setUp(running);
+  assert.deepEqual([await admits('copy', 'b:1'), await admits('copy', 'b:1')], [false, false]);
+  assert.deepEqual([seen.replaced, seen.wrong], [0, ['b:1', 'b:1']]);
+  delete running['a:1'];
+  assert.ok(await admits('copy', 'b:1'));
 });
 
 test('a copy that gives the address of its original, or none, is refused, also when the connection breaks', async () => {

@@ -66,7 +66,7 @@ export class AdmittedRuns {
     const { nodeId, runId, peerAddress } = run;
     if (this.#admitted.get(nodeId)?.runId === runId) return Promise.resolve(undefined);
     const registered = this.#deps.finder.registeredAddress(nodeId);
-    const hasMoved = peerAddress !== '' && peerAddress !== registered;
+    const hasMoved = peerAddress !== registered;
     const isRoutine = !hasMoved && !this.#deps.isConnected(nodeId) && this.lastRefusal(run) === undefined;
     if (isRoutine && isDialed) {
       this.#admit(run);

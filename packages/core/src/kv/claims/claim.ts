@@ -21,10 +21,7 @@ export interface ClaimRange {
   readonly marks: Uint8Array;
 }
 
-/**
- * Only the last step in a branch of the outermost transaction. It skips names whose keys that branch has changed.
- * It has no field `key`, so an older node refuses it in a forwarded request.
- */
+/** Only the last step in a branch of the outermost transaction. It skips names whose keys that branch has changed. */
 export interface ClaimOperation extends ClaimRange {
   readonly kind: 'claim';
   readonly limit: number;

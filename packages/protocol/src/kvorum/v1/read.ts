@@ -23,7 +23,7 @@ export interface GetRequest {
   readonly maxStalenessMs: number;
   /** The revision to read; 0 means the newest. OUT_OF_RANGE if it was compacted or is in the future. */
   readonly revision: number;
-  /** Answer a missing key with `version` 0 instead of NOT_FOUND, which is faster. Older nodes ignore this. */
+  /** Answer a missing key with `version` 0 instead of NOT_FOUND, which is faster. */
   readonly allowMissing: boolean;
 }
 
@@ -187,7 +187,7 @@ export interface ListRequest {
   readonly keysOnly: boolean;
   /**
    * The same range, with the highest key first; `limit` counts from there. The response then has the header
-   * `kvorum-reverse: true`. Check it: a node of an older version ignores this field.
+   * `kvorum-reverse: true`.
    */
   readonly reverse: boolean;
   /**
@@ -197,7 +197,7 @@ export interface ListRequest {
   readonly cursor: string;
   /** Rows say when they end. The header `kvorum-lifetimes: true` confirms it, as for `reverse`. */
   readonly lifetimes: boolean;
-  /** The client will delete the keys of this list, whose range is `prefix`. The node logs that; older nodes ignore it. */
+  /** The client will delete the keys of this list, whose range is `prefix`. The node logs that. */
   readonly forDelete: boolean;
 }
 

@@ -123,7 +123,7 @@ export interface WatchResponse {
    * append it to the cursor that you have; otherwise it replaces that cursor.
    */
   readonly cursor: string;
-  /** Only in the first response: confirms `catch_up`, which older versions ignore. */
+  /** Only in the first response: confirms `catch_up`. */
   readonly catchUp: boolean;
   /** Every write that was acknowledged before the request has been delivered. This response has no events. */
   readonly isCaughtUp: boolean;

@@ -2,10 +2,7 @@
 
 /** One request message, after decompression; only batches can be this large. It rises with `maxRequestBytes`. */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
-/**
- * Keys and values that the reads of a batch return. Not less than an older client accepts in one message, so that it
- * repeats the reads one by one even if it does not know this limit.
- */
+/** Keys and values that the reads of a batch return. A client repeats the other reads one by one. */
 export const BATCH_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 /** Small answers that wait on one connection; `Transfers` limits the large ones. Less if the node has little memory. */
 export const UNREAD_BYTES_MAX = 128 * 1024 * 1024;

@@ -237,11 +237,11 @@ export class VoterSpace {
 
 /**
  * One sentence for all shards that refuse puts because of the same disks.
- * @param holderAdvice if the room is taken by history whose compaction waits
+ * @param blockerAdvice if the room is taken by history whose compaction waits
  */
 export function voterSpaceWarnings(
   shards: readonly { readonly name: string; readonly voterSpace: VoterSpace }[],
-  holderAdvice: string | undefined,
+  blockerAdvice: string | undefined,
 ): readonly Warning[] {
   const reasons = new Set(shards.flatMap(({ voterSpace }) => voterSpace.refusal ?? []));
   return [...reasons].flatMap((reason) => {
@@ -250,7 +250,7 @@ export function voterSpaceWarnings(
     const away = refusing[0]?.voterSpace.away ?? '';
     const enlarge = lacksMemory ? 'give the nodes more' : 'enlarge the disks';
     const wayOut = away === '' ? `Free some space, or ${enlarge}` : `Bring back ${away}, or free some space`;
-    const advice = holderAdvice ?? `${START_WORKERS} ${wayOut}; deletes and compaction still work`;
+    const advice = blockerAdvice ?? `${START_WORKERS} ${wayOut}; deletes and compaction still work`;
     return warn('WRITES_REFUSED', `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. ${advice}`);
   });
 }

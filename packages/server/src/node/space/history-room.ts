@@ -16,7 +16,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { DISK_PER_HISTORY_BYTE, isFillingUp } from '../../compaction/shortage.js';
 import type { WaitingHistory } from '../../compaction/waiting-history.js';
 import type { Env } from '../../env/env.js';
-import { type Blocker, holderText, type Lack, type Lacking } from '../../membership/history-holds.js';
+import { type Blocker, blockerText, type Lack, type Lacking } from '../../membership/history-holds.js';
 import type { Replica } from '../../shard/replica.js';
 import type { NodeParts } from '../node-parts.js';
 
@@ -48,7 +48,6 @@ const ofWatch = [
 const explanations: Readonly<Record<Blocker['kind'], readonly [why: string, effect: string]>> = {
   node: ['does not answer', 'Its watches and lists may fail with COMPACTED. Start that node'],
   watch: ofWatch,
-  reader: ofWatch,
   list: [
     'has paused or stopped after a page',
     'If it goes on, it fails with COMPACTED; then read it without long pauses. Otherwise there is nothing to do',
@@ -135,13 +134,13 @@ export class HistoryRoom {
     const { clock, log } = this.#deps.env;
     const nowMs = clock.nowMs();
     for (const [key, atMs] of this.#gaveWayMs) if (nowMs - atMs >= LOG_AGAIN_MS) this.#gaveWayMs.delete(key);
-    const key = `${holderText(holder)} ${holder.kind === 'node' ? '' : keyspace}`;
+    const key = `${blockerText(holder)} ${holder.kind === 'node' ? '' : keyspace}`;
     const isNew = !this.#gaveWayMs.has(key);
     this.#gaveWayMs.set(key, nowMs);
     if (!isNew) return;
     const [why, effect] = explanations[holder.kind];
     log.warn(
-      `stopped keeping old versions for ${holderText(holder)}, which ${why}, because writes need the ${lack} of node ${nodeId}. ${effect}`,
+      `stopped keeping old versions for ${blockerText(holder)}, which ${why}, because writes need the ${lack} of node ${nodeId}. ${effect}`,
       { keyspace, waitedFor: holder.kind, waitedForNode: holder.nodeId, lackingNode: nodeId },
     );
   }

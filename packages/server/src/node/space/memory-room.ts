@@ -66,14 +66,14 @@ export async function askForSnapshot({ peers }: MemoryRoomDeps, { leader, raw, s
 
 /**
  * For `health`; none while there is enough.
- * @param holderAdvice if the room is taken by history whose compaction waits
+ * @param blockerAdvice if the room is taken by history whose compaction waits
  * @param lacksReplicas whether a repair waits for room; a restart could then stop shards
  */
 export function memoryWarning(
   budget: NodeBudget,
   shards: readonly { readonly name: string; readonly replica: Replica }[],
   rights: Rights,
-  holderAdvice?: string,
+  blockerAdvice?: string,
   lacksReplicas = () => false,
 ): readonly Warning[] {
   if (budget.roomBelow('near') > 0) return [];
@@ -91,6 +91,6 @@ export function memoryWarning(
     : ['almost full', 'At the limit, writes are refused'];
   const more = lacksReplicas() ? 'Add a node' : `Give the node more than ${inMiB(budget.plan.total)} (memoryBytes)`;
   const advice = `${START_WORKERS} ${more}, or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
-  const message = `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${holderAdvice ?? advice}`;
+  const message = `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${blockerAdvice ?? advice}`;
   return warnWithUser(budget.isMemoryFull ? 'MEMORY_FULL' : 'MEMORY_ALMOST_FULL', message, user);
 }

@@ -148,8 +148,8 @@ export class SpaceGuard {
     return { isShortOfSpace: this.#isShort || undefined, noRoomFor, room: this.#room.of(row) };
   }
 
-  /** @param holderAdvice what to do about the blocker, if a blocked compaction is what takes the room */
-  warnings(holderAdvice: string | undefined): readonly Warning[] {
+  /** @param blockerAdvice what to do about the blocker, if a blocked compaction is what takes the room */
+  warnings(blockerAdvice: string | undefined): readonly Warning[] {
     const warnings = [...this.copies.warnings(), ...this.#readers.warnings()];
     const paused = [...this.#deps.loop.all].filter(({ isPaused }) => isPaused).length;
     const lacking = this.#deps.storage.nodeLog.isNoSpace ? 'disk space' : 'memory';
@@ -158,14 +158,14 @@ export class SpaceGuard {
       warnings.push(
         ...warn(
           'REPLICA_PAUSED',
-          `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; ${holderAdvice === undefined ? 'free some space before you stop another node' : `stop no other node. ${holderAdvice}`}`,
+          `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; ${blockerAdvice === undefined ? 'free some space before you stop another node' : `stop no other node. ${blockerAdvice}`}`,
         ),
       );
     if (missing > 0 && !this.#deps.storage.nodeLog.isNoSpace)
       warnings.push(
         ...warn(
           'DISK_ALMOST_FULL',
-          `the disk is still close to diskReserveBytes, so other nodes take over where they can${holderAdvice === undefined ? `; free another ${inMiB(missing)}` : `. ${holderAdvice}`}`,
+          `the disk is still close to diskReserveBytes, so other nodes take over where they can${blockerAdvice === undefined ? `; free another ${inMiB(missing)}` : `. ${blockerAdvice}`}`,
         ),
       );
     return warnings;

@@ -185,8 +185,7 @@ export class Proposer {
 
   /**
    * The connection to `peer` is lost: its log may or may not have requests that it had not answered. What it had
-   * forwarded and is not proposed yet is dropped: nobody waits for the answer, and after a restart a peer of an
-   * earlier version uses the same request ids for other commands.
+   * forwarded and is not proposed yet is dropped: nobody waits for the answer.
    */
   disconnected(peer: number): void {
     for (const item of this.#queue.takeAll()) if (isLocal(item) || item.origin.from !== peer) this.#queue.push(item);
