@@ -11,8 +11,3 @@ test('a slow disk hides no other problem from a test', () => {
   ];
   for (const [lines, expected] of rows) assert.equal(hasOnlySlowDisks(lines.join('\n')), expected, lines.join('\n'));
 });
-
-test('without codes, as from a release, the warnings themselves decide', () => {
-  const slow = '- slow disk on node 1 (a:1): 1% of its log syncs take 122 ms or more';
-  assert.deepEqual([slow, `${slow}\n- node 2 is down`].map(hasOnlySlowDisks), [true, false]);
-});

@@ -63,10 +63,11 @@ const COPY_FORWARD_SEGMENTS = 4;
 export async function openNodeStorage(
   env: Env,
   { data, options }: JoinedNode,
-  { storeKind = lmdbStoreKind, testing = {}, rewrite }: StartDeps,
+  deps: StartDeps,
   metrics: WalMetrics,
   fail: (error: unknown) => void,
 ): Promise<NodeStorage> {
+  const { storeKind = lmdbStoreKind, testing = {}, rewrite } = deps;
   const { disk, log, failpoints, runSubprocess } = env;
   const { paths } = data.directory;
   const space = new FreeSpace(disk, options, paths?.wal);

@@ -311,10 +311,13 @@ test('in a new cluster, the wait for a history id ends with the timeout of the r
     rig.clock.advance(ms);
     await setImmediate();
   };
-  await advance(95);
+  await advance(80);
   assert.equal(ended.length, 0);
+  // Before its deadline, which would cancel the call without a reason.
+  await advance(15);
+  assert.deepEqual(ended, ['session']);
   await advance(5);
-  assert.deepEqual(ended.toSorted(), ['ready', 'session']);
+  assert.deepEqual(ended, ['session', 'ready']);
   rig.apply(encodeSetFeatureLevel(BASE_LEVEL));
   await advance(5);
   await Promise.all([ready, session, patient]);

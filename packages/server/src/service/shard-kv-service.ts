@@ -70,6 +70,8 @@ const REPORT_MS_MAX = 500;
 /** How long a write waits for a feature level above the base level, in milliseconds. */
 const LEVEL_MS_MAX = 500;
 const LEVEL_POLL_MS = 5;
+/** The wait ends before the call's deadline does, so that the caller learns the reason. */
+const LEVEL_MARGIN_MS = 3 * LEVEL_POLL_MS;
 
 /** Backups that a node can make at once: each holds a reader of the store. */
 export const BACKUPS_MAX = 1;
@@ -219,7 +221,7 @@ export class ShardKvService {
   }
 
   /**
-   * Every leader raises its shard to the base level, so that is worth the whole timeout. A higher level may never come,
+   * Every leader raises its shard to the base level, so that is worth a long wait. A higher level may never come,
    * but a new cluster needs a moment to find out that all its nodes have it.
    */
   async #submitAtLevel(
@@ -232,7 +234,7 @@ export class ShardKvService {
       return typeof machine === 'string' || machine.featureLevel >= level;
     };
     const startMs = this.clock.nowMs();
-    const waitMs = level <= BASE_LEVEL ? timeoutMs : Math.min(timeoutMs, LEVEL_MS_MAX);
+    const waitMs = Math.min(timeoutMs - LEVEL_MARGIN_MS, level <= BASE_LEVEL ? Infinity : LEVEL_MS_MAX);
     await waitUntil(this.clock, startMs + waitMs, isReached, LEVEL_POLL_MS);
     if (this.reader.machine().featureLevel >= level)
       return this.#submit(command, Math.max(1, startMs + timeoutMs - this.clock.nowMs()));

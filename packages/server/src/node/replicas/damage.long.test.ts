@@ -35,7 +35,7 @@ for (const keyspace of ['default', 'orders']) {
     await cluster.drive(kv(1).compact((await cluster.drive(kv(1).put(key, value))).revision));
     await cluster.until(() => cluster.node(1).status().problems.length === 0, 'the end of the warning');
     const { store, meta, rows } = await cluster.drive(backUp(cluster.node(1), keyspace, shard));
-    assert.deepEqual([meta.featureLevel, rows], [4, 2]);
+    assert.deepEqual([meta.featureLevel, rows], [7, 2]);
     store.scan(0, 0, (_main, _sub, record) => !hasChecksums(record) || assert.fail('a checksum in a backup'));
   });
 

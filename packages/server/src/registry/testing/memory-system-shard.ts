@@ -2,7 +2,9 @@
  * The system shard of several nodes in memory, for tests: one order of commands, lagging replicas, lost responses and
  * new leaders. Everything waits until a test lets it happen, in random order.
  */
+import { encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
+import { BASE_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import { createStateMachine, type StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -29,12 +31,14 @@ export class MemorySystemShard {
 
   constructor(random: Random) {
     this.#random = random;
+    this.write(encodeSetFeatureLevel(BASE_LEVEL));
   }
 
   /** The shard on `node`. */
   access(node: number): ShardAccess {
     const replica = { machine: createStateMachine({ store: EMPTY_STORE }), listeners: new Set<() => void>() };
     this.#replicas.set(node, replica);
+    this.#catchUp(replica, 1);
     return {
       propose: (command, _timeoutMs, onResult) => this.#propose(replica, command, onResult),
       hasLeader: () => true,
