@@ -19,8 +19,8 @@ export interface ClientStats {
 const none = {};
 
 /**
- * A client of one cluster. All methods reject with a {@link ClientError} on failure. Writes to the same key may be
- * reordered by retries, unless you await each before the next.
+ * A client of one cluster. All methods reject with a {@link ClientError} on failure. Its calls on a key take
+ * effect in the order in which they are made.
  */
 export class Client extends KvView {
   readonly #options: ResolvedClientOptions;

@@ -8,7 +8,7 @@ import type { ClientDeps } from './base/deps.js';
 import { ClientError } from './base/errors.js';
 import { KeyPrefix } from './base/key-prefix.js';
 import type { ResolvedClientOptions } from './base/options.js';
-import { Dispatcher } from './calls/dispatcher.js';
+import { Dispatcher, type DispatcherOptions } from './calls/dispatcher.js';
 import { type CallOptions, timeoutOf } from './kv/call-options.js';
 import type { Leases } from './kv/leases.js';
 import { OpenLists } from './kv/open-lists.js';
@@ -44,27 +44,33 @@ export class KeyspaceParts {
   /** For calls that only the client's close ends. */
   readonly verbs: VerbDeps;
 
+  /**
+   * The first level that a server reports comes with the history id. A write without that id could reach a later
+   * keyspace of the same name.
+   */
+  readonly #untilKnown: DispatcherOptions['untilKnown'] = (limitMs, signal, level = this.servers.isNamed ? 1 : 0) => {
+    if (this.servers.featureLevel >= level) return undefined;
+    return this.resolver.untilLevel(level, limitMs, signal).then((leftMs) => {
+      this.use();
+      return leftMs;
+    });
+  };
+
   constructor(client: ClientParts, servers: Servers) {
     const { deps, upkeep, closer, leases } = client;
     const options = { ...client.options, keyspace: servers.keyspace };
     const resolver = new Resolver(upkeep, servers, options);
-    const dispatcher = new Dispatcher(upkeep, servers, options);
+    const dispatcher = new Dispatcher(upkeep, servers, { ...options, untilKnown: this.#untilKnown });
     this.client = client;
     this.servers = servers;
     this.resolver = resolver;
     this.dispatcher = dispatcher;
     this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
-    this.watches = new Watches(upkeep, servers, options);
+    this.watches = new Watches(upkeep, servers, dispatcher.startingWatches, options);
     this.updateMutex = new KeyedMutex(deps.clock);
-    // The first level that a server reports comes with the history id. A write without that id could reach a later
-    // keyspace of the same name.
-    const untilKnown: VerbDeps['untilKnown'] = (limitMs, signal, level = servers.isNamed ? 1 : 0) => {
+    const submit: VerbDeps['dispatcher']['submit'] = (operation, signal, level) => {
       this.use();
-      return servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
-    };
-    const submit: VerbDeps['dispatcher']['submit'] = (operation, signal) => {
-      this.use();
-      dispatcher.submit(operation, signal);
+      dispatcher.submit(operation, signal, level);
     };
     const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);
     const { keyspace, timeoutMs, strictJson, spans } = options;
@@ -72,7 +78,7 @@ export class KeyspaceParts {
       keyspace,
       clock: upkeep.clock,
       dispatcher: { submit },
-      untilKnown,
+      isOrdered: true,
       isSharded,
       timeoutMs,
       strictJson,
@@ -108,7 +114,8 @@ export class KeyspaceParts {
   #isSharded(options: CallOptions): boolean | Promise<boolean> {
     if (!this.servers.isNamed) return false;
     const { signal } = options;
-    const asked = this.verbs.untilKnown(timeoutOf(options, this.verbs.timeoutMs), signal);
+    this.use();
+    const asked = this.#untilKnown(timeoutOf(options, this.verbs.timeoutMs), signal);
     if (asked === undefined) return this.servers.shards !== undefined;
     return asked.then(() => {
       if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);

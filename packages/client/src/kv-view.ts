@@ -80,8 +80,11 @@ export class KvView extends KeyCalls implements Kv {
     const { keyspace, prefix, isSharded } = verbs;
     const countShallow: RecipeDeps['countShallow'] = (options) => countKeys(this.#listDeps(), options, true);
     const lasting = (): RecipeDeps => new KvView(parts, { ...parts.verbs, prefix }).#recipes;
+    let unordered: KvView | undefined = verbs.isOrdered ? undefined : this;
     this.#recipes = {
-      kv: this,
+      get kv() {
+        return (unordered ??= new KvView(parts, { ...verbs, isOrdered: false }));
+      },
       countShallow,
       leaseForJobs: (options) => parts.client.leases.grant(parts, verbs, options, true),
       avoidsClaims: deps.avoidsClaims,
@@ -226,13 +229,13 @@ export class KvView extends KeyCalls implements Kv {
     options?: ConfigOptions,
   ): Promise<Config<Values>>;
   config(prefix: string, defaults: object, options: ConfigOptions = none): Promise<Config<object>> {
-    return openConfig(this.#recipes, prefix, defaults, options);
+    return openConfig({ ...this.#recipes, kv: this }, prefix, defaults, options);
   }
 
   mirror(prefix: string, options: MirrorOptions = none): Promise<Mirror> {
     const { closer, timeoutMs } = this.#verbs;
     const watch: MirrorDeps['watch'] = (keys, onContact) => this.#watch(keys, (batch) => [batch], onContact);
-    return Mirror.open({ ...this.#recipes, closer, timeoutMs, watch }, prefix, options);
+    return Mirror.open({ ...this.#recipes, kv: this, closer, timeoutMs, watch }, prefix, options);
   }
 
   queue<T = unknown, Result = unknown>(name: string, options: QueueOptions = none): Queue<T, Result> {
@@ -262,20 +265,21 @@ export class KvView extends KeyCalls implements Kv {
 
   #listDeps(): ListDeps {
     this.#parts.use();
-    const { client, servers, openLists } = this.#parts;
+    const { client, servers, openLists, dispatcher } = this.#parts;
     const { deps, aborts, options } = client;
     const { timeoutMs, attemptTimeoutMs, extendsAttempts } = options;
     const times = { timeoutMs, attemptTimeoutMs, extendsAttempts };
     const { keyspace } = servers;
-    const { spans, prefix, closer } = this.#verbs;
-    return { deps, servers, openLists, aborts, ...times, keyspace, spans, prefix, closer };
+    const { spans, prefix, closer, isOrdered } = this.#verbs;
+    const order = isOrdered ? dispatcher.order : undefined;
+    return { deps, servers, openLists, order, aborts, ...times, keyspace, spans, prefix, closer };
   }
 }
 
 function viewOf(parts: KeyspaceParts, prefix: KeyPrefix, closer: Closer): Kv {
-  const submit: VerbDeps['dispatcher']['submit'] = (operation, signal) => {
+  const submit: VerbDeps['dispatcher']['submit'] = (operation, signal, level) => {
     parts.use();
-    parts.dispatcher.submitUntil(closer, operation, signal);
+    parts.dispatcher.submit(operation, signal, level, closer);
   };
   return new KvView(parts, { ...parts.verbs, prefix, closer, dispatcher: { submit } });
 }

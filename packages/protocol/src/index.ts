@@ -19,6 +19,7 @@ export {
   requestBytesCeiling,
   requestBytesMax,
   txnOperationsMax,
+  earlierWritesMax,
   waitUnclaimedMsMax,
 } from './limits.js';
 export { comparesAsNumber, digitsOf, numbersAllowed } from './number-operands.js';

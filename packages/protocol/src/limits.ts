@@ -8,6 +8,8 @@ export const requestBytesMax = 1536 * 1024;
 export const requestBytesCeiling = 10 * 1024 * 1024;
 /** The maximum number of comparisons in a transaction, and of operations in each of its branches. */
 export const txnOperationsMax = 128;
+/** The maximum number of sequences in `after` of a write. */
+export const earlierWritesMax = 16;
 /** After this time, WaitUnclaimed answers that it has found no key. */
 export const waitUnclaimedMsMax = 30_000;
 /** The default client port. */

@@ -2,19 +2,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { Lane } from '../servers/endpoint.js';
-import { Session } from '../session/session.js';
+import { SessionWindow } from '../session/session-window.js';
 import { CallQueue } from './call-queue.js';
-import { newOperation, type Operation, type WriteOperation } from './operation.js';
+import { newOperation, type Operation, unsent, type WriteOperation } from './operation.js';
 
 function write(): Operation {
-  const request = { key: new Uint8Array(1), keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
+  const request = { key: new Uint8Array(1), ...unsent };
   const method = { ...kvMethods.delete, toBatch: () => ({}), fromBatch: () => undefined };
   const ends = { resolve: () => undefined, reject: () => undefined };
-  return newOperation<WriteOperation>({ kind: 'write', lane: Lane.write, method, request, timeoutMs: 1, ...ends });
+  return newOperation<WriteOperation>({
+    kind: 'write',
+    lane: Lane.write,
+    isOrdered: false,
+    method,
+    request,
+    timeoutMs: 1,
+    ...ends,
+  });
 }
 
 test('a retry that needs a new session does not block writes that have one', () => {
-  const session = new Session(2, 1, 2);
+  const session = { id: 2, idleMs: 1, window: new SessionWindow(2) };
   const queue = new CallQueue(10, { current: () => session });
   const [first, second, moved] = [write(), write(), write()];
   queue.push(first);

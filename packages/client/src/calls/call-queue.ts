@@ -2,6 +2,7 @@
 import { Fifo } from '../base/fifo.js';
 import type { LaneIndex } from '../servers/endpoint.js';
 import type { Session } from '../session/session.js';
+import { type KeyOrder, wake } from './key-order.js';
 import type { Operation } from './operation.js';
 
 /** The limit for keys and values in one message. A larger call gets its own. */
@@ -15,8 +16,9 @@ const SHARE_MIN = 32;
 const SINGLES_AHEAD_MAX = 64;
 
 function bytesOf(operation: Operation): number {
-  if (operation.kind === 'write') return operation.request.key.length + (operation.request.value?.length ?? 0);
-  return operation.kind === 'single' ? 0 : operation.key.length;
+  if (operation.kind !== 'write') return operation.kind === 'single' ? 0 : operation.key.length;
+  const { key, value, bytes } = operation.request;
+  return bytes ?? key.length + (value?.length ?? 0);
 }
 
 /** Where new writes get their session from. Undefined: none is open yet. */
@@ -34,14 +36,19 @@ export class Batch {
 
 export type LaneQueues = Readonly<Record<LaneIndex, CallQueue>>;
 
-export function laneQueues(operationsMax: number, sessions: SessionSource | undefined): LaneQueues {
+export function laneQueues(operationsMax: number, sessions: SessionSource | undefined, order: KeyOrder): LaneQueues {
   const queue = (): CallQueue => new CallQueue(operationsMax, sessions);
   // Single writes are sent first. Under overload, they would take every number that the session's window frees.
   let singlesAhead = 0;
-  const writes: CallQueue = new CallQueue(operationsMax, sessions, {
-    mayNumber: () => true,
-    onNumbered: () => (singlesAhead = Math.max(0, singlesAhead - 1)),
-  });
+  const writes: CallQueue = new CallQueue(
+    operationsMax,
+    sessions,
+    {
+      mayNumber: () => true,
+      onNumbered: () => (singlesAhead = Math.max(0, singlesAhead - 1)),
+    },
+    order,
+  );
   const singles = new CallQueue(1, sessions, {
     mayNumber: () => singlesAhead < SINGLES_AHEAD_MAX || writes.length === 0,
     onNumbered: () => (singlesAhead = writes.length === 0 ? 0 : singlesAhead + 1),
@@ -59,13 +66,16 @@ export class CallQueue {
   readonly #operationsMax: number;
   readonly #sessions: SessionSource | undefined;
   readonly #sharing: Sharing | undefined;
+  readonly #order: KeyOrder | undefined;
   readonly #fresh = new Fifo<Operation>();
+  readonly #unnumbered = new Fifo<Operation>();
   readonly #again = new Fifo<Operation>();
   /** The average response size of recent calls. */
   #answerBytes = 0;
 
   /** @param sessions source of sequence numbers; without it writes have none */
-  constructor(operationsMax: number, sessions: SessionSource | undefined, sharing?: Sharing) {
+  constructor(operationsMax: number, sessions: SessionSource | undefined, sharing?: Sharing, order?: KeyOrder) {
+    this.#order = order;
     this.#sharing = sharing;
     this.#operationsMax = operationsMax;
     this.#sessions = sessions;
@@ -73,7 +83,7 @@ export class CallQueue {
 
   /** Waiting calls, including some that may have ended. */
   get length(): number {
-    return this.#fresh.length + this.#again.length;
+    return this.#fresh.length + this.#unnumbered.length + this.#again.length;
   }
 
   push(operation: Operation): void {
@@ -81,12 +91,12 @@ export class CallQueue {
   }
 
   /**
-   * A retry that needs a new sequence number is queued with the new calls. Otherwise it could block the retries that
-   * already have a number, while also waiting for them to finish.
+   * For a retry, or a call that has waited for others. One that needs a sequence number goes behind those that have
+   * one. Otherwise it could block them, while also waiting for them to finish.
    */
   pushAgain(operation: Operation): void {
     const hasNumber = this.#sessions === undefined || operation.kind === 'get' || operation.session !== undefined;
-    (hasNumber ? this.#again : this.#fresh).push(operation);
+    (hasNumber ? this.#again : this.#unnumbered).push(operation);
   }
 
   /** Records the size of an answer. Later batches are made small enough for their answers to stay below the limit. */
@@ -116,10 +126,10 @@ export class CallQueue {
     const byAnswer = this.#answerBytes === 0 ? share : Math.max(1, Math.floor(BATCH_BYTES_MAX / this.#answerBytes));
     const countMax = Math.min(this.#operationsMax, share, byAnswer);
     while (operations.length < countMax) {
-      const queue = this.#again.length > 0 ? this.#again : this.#fresh;
+      const queue = this.#again.length > 0 ? this.#again : this.#unnumbered.length > 0 ? this.#unnumbered : this.#fresh;
       const operation = queue.peek();
       if (operation === undefined) return;
-      if (operation.isSettled) {
+      if (operation.isSettled || this.#isHeld(operation)) {
         queue.shift();
         continue;
       }
@@ -129,9 +139,18 @@ export class CallQueue {
       queue.shift();
       operations.push(operation);
       batch.bytes = bytes;
+      operation.isInFlight = true;
+      wake(operation);
       if (operation.isAlone) break;
     }
     batch.isFull = true;
+  }
+
+  /** Whether the write has to wait for others. Then it comes back by itself. */
+  #isHeld(operation: Operation): boolean {
+    if (operation.kind !== 'write' || operation.openKeys === undefined) return false;
+    const session = operation.session ?? this.#sessions?.current();
+    return session !== undefined && this.#order?.maySend(operation, session) === false;
   }
 
   /** Returns false if the write can't be sent yet. A retry keeps the number of its first attempt. */

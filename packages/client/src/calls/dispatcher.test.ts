@@ -251,6 +251,8 @@ for (const [many, few] of [
       sets: () => client.set('k', 'v'),
       transactions: () => client.txn().set('k', 'v').commit(),
     };
+    // From then on, the client knows that this cluster takes transactions only in messages of their own.
+    await clock.until(calls.sets());
     let ended = 0;
     const backlog = Promise.all(Array.from({ length: 1_000 }, () => calls[many]().then(() => (ended += 1))));
     await clock.until(Promise.all(Array.from({ length: 50 }, calls[few])));

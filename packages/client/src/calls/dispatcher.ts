@@ -20,6 +20,7 @@ import {
   type Failure,
   failureOf,
   isAnswerFull,
+  isOutOfOrder,
   isTooLarge,
   isTooSlow,
   isTooStale,
@@ -28,17 +29,21 @@ import {
   withServer,
 } from '../servers/failure.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
+import { ORDER_LEVEL } from '../servers/resolver.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
-import { SessionKeeper } from '../session/session-keeper.js';
+import { type ParentSessions, SessionKeeper } from '../session/session-keeper.js';
 import { batchOf, deliver, deliverResult, partOf } from './answers.js';
 import { cancelledError, errorOf, isInDoubt, timeoutError } from './call-errors.js';
 import { Deadlines } from './deadlines.js';
 import { type CallQueue, type LaneQueues, laneQueues } from './call-queue.js';
+import { KeyOrder } from './key-order.js';
 import { messageOf } from './messages.js';
-import { isRead, type Operation, STALE_ANSWERS_MAX } from './operation.js';
+import { type GetOperation, isRead, type Operation, STALE_ANSWERS_MAX } from './operation.js';
 import { decideRetry } from './retry.js';
 import { type ShardBatch, ShardQueues } from './shard-queues.js';
+import { sharedRead } from './shared-read.js';
+import { StartingWatches } from './starting-watches.js';
 
 /** The maximum number of microtasks that a batch waits while new calls keep arriving. */
 const HOPS_MAX = 8;
@@ -66,9 +71,20 @@ export interface DispatcherOptions {
   readonly extendsAttempts?: boolean;
   readonly maxBatchOperations: number;
   readonly maxBatchesInFlight: number;
+  /**
+   * Waits until a server has described a named keyspace, and until all servers have the feature level `level`, if one is
+   * given. Resolves with the time that is left. Returns undefined if there is nothing to wait for.
+   */
+  readonly untilKnown: (
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    level?: number,
+  ) => Promise<number> | undefined;
 }
 
 export class Dispatcher {
+  readonly order: KeyOrder;
+  readonly startingWatches: StartingWatches;
   readonly #deps: ClientDeps;
   readonly #servers: Servers;
   readonly #options: DispatcherOptions;
@@ -81,6 +97,13 @@ export class Dispatcher {
   readonly #queues: LaneQueues;
   readonly #shardQueues: ShardQueues;
   readonly #hop = (): void => this.#flushOrWait();
+  /** Queues a call that has waited for others. */
+  readonly #resume = (operation: Operation): void => {
+    if (operation.isSettled) return;
+    if (operation.attempts > 0) this.#again(operation);
+    else this.#queueFor(operation).pushAgain(operation);
+    this.#flushSoon();
+  };
   #isFlushing = false;
   #hops = 0;
   #submitted = 0;
@@ -100,46 +123,39 @@ export class Dispatcher {
     servers.onTried = () => this.#flushSoon();
     this.#deadlines = new Deadlines(deps.clock, (operation) => this.#expire(operation));
     this.#sessions = this.#newSessions(undefined);
-    this.#queues = laneQueues(options.maxBatchOperations, this.#sessions);
+    this.order = new KeyOrder({
+      isSupported: () => servers.featureLevel >= ORDER_LEVEL,
+      resume: this.#resume,
+      readFor: (key, gets) => this.#readFor(key, gets),
+    });
+    this.startingWatches = new StartingWatches(deps.clock);
+    this.#queues = laneQueues(options.maxBatchOperations, this.#sessions, this.order);
     this.#shardQueues = new ShardQueues({
       clock: deps.clock,
       servers,
       operationsMax: options.maxBatchOperations,
-      sessionsOf: (shard) => this.#newSessions(shard),
+      order: this.order,
+      sessionsOf: (shard, parent) => this.#newSessions(shard, parent),
       onRoom: () => this.#flushSoon(),
     });
   }
 
-  /** Queues a call. Its promise settles by its deadline at the latest. */
-  submit(operation: Operation, signal: AbortSignal | undefined): void {
-    if (this.#isClosed || signal?.aborted === true) {
-      operation.reject(cancelledError(operation, signal, this.#deps));
-      return;
+  /**
+   * Queues a call. Its promise settles by its deadline at the latest.
+   * @param level the feature level that all servers must have, for a call that nodes of 0.6.0 would carry out wrongly
+   * @param closer of a `Kv` that can be closed before its client
+   */
+  submit(operation: Operation, signal: AbortSignal | undefined, level?: number, closer?: Closer): void {
+    if (operation.kind !== 'single' && operation.isOrdered) {
+      if (this.#mayKeepOrder) this.order.enter(operation);
+      else if (operation.kind === 'write' && operation.spans !== undefined) operation.lane = Lane.singleWrite;
     }
-    this.#deadlines.add(operation);
-    if (signal !== undefined) this.#listen(operation, signal);
-    this.#queueFor(operation).push(operation);
-    this.#submitted += 1;
-    this.#flushSoon();
-  }
-
-  /** Like `submit`, for a call of a `Kv` that can be closed before its client. */
-  submitUntil(closer: Closer, operation: Operation, signal: AbortSignal | undefined): void {
-    if (closer.isClosed) {
-      operation.reject(closer.error());
-      return;
+    const known = operation.kind === 'get' ? undefined : this.#options.untilKnown(operation.timeoutMs, signal, level);
+    if (known === undefined) this.#begin(operation, signal, closer);
+    else {
+      const begin = (timeoutMs: number): void => this.#begin(Object.assign(operation, { timeoutMs }), signal, closer);
+      known.then(begin, (error: ClientError) => this.#reject(operation, error));
     }
-    this.submit(operation, signal);
-    if (signal?.aborted === true) return;
-    const stopForSignal = operation.stopListening;
-    const stopForClose = closer.onClose(() => {
-      this.#reject(operation, closer.error({ mayHaveHappened: isInDoubt(operation) }));
-      this.#flushSoon();
-    });
-    operation.stopListening = () => {
-      stopForSignal?.();
-      stopForClose();
-    };
   }
 
   /** Stops the timers and returns true, unless a call or a session is open. Later calls still work. */
@@ -175,13 +191,48 @@ export class Dispatcher {
     this.#flushSoon();
   }
 
-  #newSessions(shard: Shard | undefined): SessionKeeper | undefined {
+  get #mayKeepOrder(): boolean {
+    const { featureLevel, isLevelSettled } = this.#servers;
+    return this.#options.session && (featureLevel >= ORDER_LEVEL || !isLevelSettled);
+  }
+
+  #begin(operation: Operation, signal: AbortSignal | undefined, closer: Closer | undefined): void {
+    if (closer?.isClosed === true) return this.#reject(operation, closer.error());
+    if (this.#isClosed || signal?.aborted === true)
+      return this.#reject(operation, cancelledError(operation, signal, this.#deps));
+    this.#deadlines.add(operation);
+    if (signal !== undefined || closer !== undefined) this.#listen(operation, signal, closer);
+    const isHeld =
+      operation.kind === 'write'
+        ? operation.isOrdered && this.startingWatches.hold(operation, this.#resume)
+        : operation.earlier !== undefined;
+    if (isHeld) return;
+    this.#queueFor(operation).push(operation);
+    this.#submitted += 1;
+    this.#flushSoon();
+  }
+
+  #readFor(key: Uint8Array, gets: readonly GetOperation[]): void {
+    const read = sharedRead(key, gets, {
+      nowMs: this.#deps.clock.nowMs(),
+      keepsOrder: () => this.#mayKeepOrder,
+      answer: (get, row) => {
+        get.resolve(row);
+        this.#settle(get);
+      },
+      fail: (get, error) => this.#reject(get, error),
+      resume: this.#resume,
+    });
+    this.submit(read, undefined);
+  }
+
+  #newSessions(shard: Shard | undefined, parent?: ParentSessions): SessionKeeper | undefined {
     if (!this.#options.session) return undefined;
     const waiter = {
       onSession: () => this.#flushSoon(),
       onNoSession: (failure: Failure) => this.#failWrites(shard, failure),
     };
-    return new SessionKeeper(this.#deps, this.#servers, { ...this.#options, shard }, waiter);
+    return new SessionKeeper(this.#deps, this.#servers, { ...this.#options, shard, parent }, waiter);
   }
 
   #sessionsOf({ shardCalls }: Operation): SessionKeeper | undefined {
@@ -196,11 +247,18 @@ export class Dispatcher {
     return calls.queues[operation.lane];
   }
 
-  #listen(operation: Operation, signal: AbortSignal): void {
-    operation.stopListening = this.#aborts.listen(signal, () => {
-      this.#reject(operation, cancelledError(operation, signal, this.#deps));
+  #listen(operation: Operation, signal: AbortSignal | undefined, closer: Closer | undefined): void {
+    const end = (error: ClientError): void => {
+      this.#reject(operation, error);
       this.#flushSoon();
-    });
+    };
+    const stopForSignal =
+      signal && this.#aborts.listen(signal, () => end(cancelledError(operation, signal, this.#deps)));
+    const stopForClose = closer?.onClose(() => end(closer.error({ mayHaveHappened: isInDoubt(operation) })));
+    operation.stopListening = () => {
+      stopForSignal?.();
+      stopForClose?.();
+    };
   }
 
   #flushSoon(): void {
@@ -225,6 +283,7 @@ export class Dispatcher {
     }
     this.#isFlushing = false;
     if (this.#isClosed) return;
+    this.order.dropAcknowledged();
     // Single writes go first, because batches could fill the session's window.
     this.#pump(Lane.singleWrite);
     this.#pump(Lane.lease);
@@ -329,7 +388,6 @@ export class Dispatcher {
     let deadlineMs = 0;
     let shortAttempts = 0;
     for (const operation of operations) {
-      operation.isInFlight = true;
       operation.attempts += 1;
       if (operation.attempts > 1) this.retries += 1;
       if (operation.deadlineMs > deadlineMs) deadlineMs = operation.deadlineMs;
@@ -394,6 +452,7 @@ export class Dispatcher {
       const failure = deliverResult(operation, result);
       // Sent alone, a call whose token has ended within the batch gets a new one.
       if (failure !== undefined && (isAnswerFull(failure) || (isUnauthenticated(failure) && !operation.isAlone))) {
+        operation.isMaybeDone ||= !failure.isNotDone;
         this.#againAlone(operation);
         continue;
       }
@@ -431,6 +490,10 @@ export class Dispatcher {
 
   /** Handles a failed attempt. Returns true if the call must be retried after a delay. */
   #fail(operation: Operation, unnamed: Failure, endpoint: Endpoint): boolean {
+    if (operation.kind === 'write' && isOutOfOrder(unnamed)) {
+      this.order.refused(operation);
+      return false;
+    }
     const failure = withServer(unnamed, endpoint.address);
     operation.shardCalls?.shard.failed(endpoint, failure, this.#deps.clock.nowMs());
     const { session, isMaybeDone, attempts, lane } = operation;
@@ -447,7 +510,10 @@ export class Dispatcher {
         this.#reject(operation, errorOf(call, failure, endpoint.address));
         return false;
       case 'newSession':
+        operation.session?.window.release(operation.sequence);
         operation.session = undefined;
+        // If the shard has split, its children may have taken over its next session.
+        operation.shardCalls = undefined;
         this.#queueFor(operation).pushAgain(operation);
         return false;
       case 'elsewhere':
@@ -489,22 +555,24 @@ export class Dispatcher {
 
   #expire(operation: Operation): void {
     const waitedFor = isNumbered(operation.lane) ? this.#sessionsOf(operation)?.lastFailure : undefined;
-    const create = () => timeoutError(operation, (operation.lastFailure ?? waitedFor)?.error, this.#servers.dnsProblem);
+    operation.lastFailure ??= operation.earlier?.[0]?.lastFailure ?? waitedFor;
+    const create = () => timeoutError(operation, operation.lastFailure?.error, this.#servers.dnsProblem);
     this.#reject(operation, this.#stacks.errorAt(operation.deadlineMs, create));
     this.#flushSoon();
   }
 
   #reject(operation: Operation, error: ClientError): void {
-    this.#settle(operation);
+    this.#settle(operation, error);
     operation.reject(error);
   }
 
   /** Ends a call. Its sequence number is never sent again. */
-  #settle(operation: Operation): void {
+  #settle(operation: Operation, error?: ClientError): void {
     operation.isSettled = true;
     this.#deadlines.remove(operation);
     operation.stopListening?.();
     operation.session?.window.release(operation.sequence);
+    this.order.end(operation, error);
   }
 }
 

@@ -3,21 +3,12 @@ import type { Init } from '@kvorum/protocol';
 import type { BatchOperation } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { GetRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import {
-  type GetOperation,
-  type Operation,
-  readAfter,
-  type SessionFields,
-  type WriteOperation,
-  type WriteRequest,
-} from './operation.js';
+import { type GetOperation, type Operation, readAfter, type WriteOperation, type WriteRequest } from './operation.js';
 
 export interface Message {
   readonly path: string;
   readonly bytes: Uint8Array;
 }
-
-const noSession: SessionFields = { session: 0, sequence: 0, firstUnacknowledged: 0 };
 
 /** @param keyspace empty for the default one */
 export function messageOf(operations: readonly Operation[], keyspace: string): Message {
@@ -34,7 +25,7 @@ function single(operation: Operation, keyspace: string): Message {
     case 'write':
       return { path: operation.method.path, bytes: operation.method.request.encode(writeRequest(operation, keyspace)) };
     case 'single':
-      return { path: operation.path, bytes: operation.encode(keyspace, sessionFields(operation)) };
+      return { path: operation.path, bytes: operation.encode(keyspace) };
   }
 }
 
@@ -60,9 +51,4 @@ function writeRequest({ request, session, sequence }: WriteOperation, keyspace: 
   request.sequence = session === undefined ? 0 : sequence;
   request.firstUnacknowledged = session?.window.firstUnacknowledged ?? 0;
   return request;
-}
-
-function sessionFields({ session, sequence }: Operation): SessionFields {
-  if (session === undefined) return noSession;
-  return { session: session.id, sequence, firstUnacknowledged: session.window.firstUnacknowledged };
 }

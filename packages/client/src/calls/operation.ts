@@ -2,11 +2,14 @@
 import type { Init } from '@kvorum/protocol';
 import type { BatchOperation, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { TxnRequest, TxnResponse } from '@kvorum/protocol/kvorum/v1/txn.js';
 import type { ClientError } from '../base/errors.js';
 import type { LaneIndex } from '../servers/endpoint.js';
 import { Consistency, type GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { Failure } from '../servers/failure.js';
 import type { Session } from '../session/session.js';
+import type { KeySpan } from './key-span.js';
+import type { OpenKey } from './open-keys.js';
 import type { ShardCalls } from './shard-queues.js';
 
 /** Consistency of a read, as in the protocol. */
@@ -27,6 +30,11 @@ export function readAfter(read: ReadFields, staleAnswers: number): ReadFields {
   return staleAnswers < STALE_ANSWERS_MAX ? read : newestOf(read);
 }
 
+/** Whether the read must see all earlier writes. Others wait for nothing, so that they work without a quorum. */
+export function isNewest({ consistency, revision }: ReadFields): boolean {
+  return consistency === Consistency.LINEARIZABLE && revision === 0;
+}
+
 /** The same read, but linearizable. */
 export function newestOf({ revision }: ReadFields): ReadFields {
   return { consistency: Consistency.LINEARIZABLE, maxStalenessMs: 0, revision };
@@ -45,18 +53,11 @@ export interface LifetimeFields {
   readonly lease: bigint;
 }
 
-/** The session and sequence number of a write, as in the protocol. All are 0 without a session. */
-export interface SessionFields {
-  readonly session: number;
-  readonly sequence: number;
-  readonly firstUnacknowledged: number;
-}
-
 /** Common to all kinds. Only the dispatcher changes the mutable fields. */
 interface OperationBase {
-  /** Changes only when a read moves on to the leader. */
+  /** Changes when a read moves on to the leader, and when a transaction can't be batched. */
   lane: LaneIndex;
-  readonly timeoutMs: number;
+  timeoutMs: number;
   deadlineMs: number;
   readonly reject: (error: ClientError) => void;
   isSettled: boolean;
@@ -83,10 +84,17 @@ interface OperationBase {
   /** Neighbours in the list of {@link Deadlines}. */
   before: Operation | undefined;
   after: Operation | undefined;
+  /** The rest belongs to `key-order.ts`. Undefined if the call has no place in the order. */
+  openKeys: OpenKey[] | undefined;
+  /** The writes that it follows. */
+  earlier: WriteOperation[] | undefined;
+  isPending: boolean;
+  waiters: (() => void)[] | undefined;
 }
 
 export interface GetOperation extends OperationBase {
   readonly kind: 'get';
+  readonly isOrdered: boolean;
   readonly key: Uint8Array;
   readonly read: ReadFields;
   /** Undefined if the key does not exist. */
@@ -95,15 +103,21 @@ export interface GetOperation extends OperationBase {
 
 /** The request of a write, as in the protocol. The keyspace and the session are filled in before each attempt. */
 export interface WriteRequest {
+  /** Of a transaction: some key of its slot. */
   readonly key: Uint8Array;
   readonly value?: Uint8Array;
+  /** Of a transaction: the size of its keys and values. */
+  readonly bytes?: number;
   keyspace: string;
   session: number;
   sequence: number;
   firstUnacknowledged: number;
+  after: readonly number[] | undefined;
 }
 
-/** A method that writes one key, alone or in a batch. */
+export const unsent = { keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0, after: undefined };
+
+/** A method that writes, alone or in a batch. */
 export interface WriteMethod<Request, Response> {
   readonly path: string;
   readonly request: { encode(request: Request): Uint8Array };
@@ -113,20 +127,29 @@ export interface WriteMethod<Request, Response> {
   fromBatch(result: BatchResult): Response | undefined;
 }
 
+export const txnMethod: WriteMethod<Init<TxnRequest>, TxnResponse> = {
+  ...kvMethods.txn,
+  toBatch: (request) => ({ txn: request }),
+  fromBatch: (result) => result.txn,
+};
+
 export interface WriteOperation<Response = unknown> extends OperationBase {
   readonly kind: 'write';
+  readonly isOrdered: boolean;
+  /** Only of an ordered transaction. */
+  readonly spans?: readonly KeySpan[] | undefined;
   readonly method: WriteMethod<WriteRequest, Response>;
   readonly request: WriteRequest;
   resolve(response: Response): void;
 }
 
-/** A call that can't be batched. */
+/** A call for leases. It is not batched. */
 export interface SingleOperation extends OperationBase {
   readonly kind: 'single';
-  /** A stored key or the id of a lease, which decides the slot. Undefined if the call is about all slots. */
-  readonly target: Uint8Array | bigint | undefined;
+  /** The lease, which decides the slot. Undefined if the call is about all slots. */
+  readonly target: bigint | undefined;
   readonly path: string;
-  readonly encode: (keyspace: string, session: SessionFields) => Uint8Array;
+  readonly encode: (keyspace: string) => Uint8Array;
   /** Throws if the response can't be decoded. */
   readonly resolve: (response: Uint8Array) => void;
 }
@@ -145,6 +168,7 @@ type Given<Kind> = Omit<Kind, Exclude<keyof OperationBase, 'lane' | 'timeoutMs' 
 export function newOperation<Kind extends Operation>(given: Given<Kind>): Kind;
 export function newOperation(given: Readonly<Record<string, unknown>>): Record<keyof OperationBase, unknown> {
   const { kind, lane, timeoutMs, resolve, reject, key, read, method, request, target, path, encode } = given;
+  const { isOrdered = false, spans } = given;
   const operation = {
     kind,
     lane,
@@ -158,6 +182,8 @@ export function newOperation(given: Readonly<Record<string, unknown>>): Record<k
     target,
     path,
     encode,
+    isOrdered,
+    spans,
     deadlineMs: 0,
     isSettled: false,
     isInFlight: false,
@@ -173,6 +199,10 @@ export function newOperation(given: Readonly<Record<string, unknown>>): Record<k
     stopListening: undefined,
     before: undefined,
     after: undefined,
+    openKeys: undefined,
+    earlier: undefined,
+    isPending: false,
+    waiters: undefined,
   };
   return operation;
 }

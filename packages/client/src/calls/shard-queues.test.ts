@@ -3,20 +3,28 @@ import { test } from 'node:test';
 import { Lane } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
+import type { KeyOrder } from './key-order.js';
 import type { Operation } from './operation.js';
 import { ShardQueues } from './shard-queues.js';
 
 /** One server, whose earlier answers took these times; 0 is a failure. `send` queues writes, and returns the messages that may leave. */
 async function after(answersMs: readonly number[], operationsMax = 256) {
   const clock = new VirtualClock();
-  const [shard, endpoint] = [{}, { failuresInRow: 0 }];
+  const [shard, endpoint] = [{ slots: { firstSlot: 0 } }, { failuresInRow: 0 }];
   const servers = {
     shards: { ofSlot: () => shard },
     pickFor: (_: object, __: number, hasRoom: (each: object) => boolean) => (hasRoom(endpoint) ? endpoint : undefined),
   } as unknown as Servers;
   const wakes: number[] = [];
   const onRoom = () => void wakes.push(clock.nowMs());
-  const queues = new ShardQueues({ clock, servers, operationsMax, sessionsOf: () => undefined, onRoom });
+  const queues = new ShardQueues({
+    clock,
+    servers,
+    operationsMax,
+    order: {} as KeyOrder,
+    sessionsOf: () => undefined,
+    onRoom,
+  });
   const send = (writes: number) => {
     for (let at = 0; at < writes; at += 1) {
       const write = { kind: 'write', request: { key: Uint8Array.of(at) } } as Operation;

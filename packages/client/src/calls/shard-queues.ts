@@ -11,8 +11,9 @@ import type { ClientClock, Scheduled } from '../base/deps.js';
 import { type Endpoint, isNumbered, Lane, type LaneCounts, type LaneIndex } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
-import type { SessionKeeper } from '../session/session-keeper.js';
+import type { ParentSessions, SessionKeeper } from '../session/session-keeper.js';
 import { Batch, type LaneQueues, laneQueues } from './call-queue.js';
+import type { KeyOrder } from './key-order.js';
 import type { Operation } from './operation.js';
 
 /** After this time, a message no longer counts towards its server's limit: it may be waiting for a stalled shard. */
@@ -74,7 +75,8 @@ export interface ShardQueuesDeps {
   readonly clock: ClientClock;
   readonly servers: Servers;
   readonly operationsMax: number;
-  readonly sessionsOf: (shard: Shard) => SessionKeeper | undefined;
+  readonly order: KeyOrder;
+  readonly sessionsOf: (shard: Shard, parent: ParentSessions | undefined) => SessionKeeper | undefined;
   /** Called when a server may have room again. */
   readonly onRoom: () => void;
 }
@@ -92,15 +94,15 @@ export class ShardQueues {
 
   /** Undefined if the keyspace is not known to be sharded, or the call has no slot. */
   callsOf(operation: Operation): ShardCalls | undefined {
-    const { servers, operationsMax, sessionsOf } = this.#deps;
+    const { servers, operationsMax, order, sessionsOf } = this.#deps;
     if (servers.shards === undefined) return undefined;
     const slot = slotOfCall(operation);
     const shard = slot === undefined ? undefined : servers.shards.ofSlot(slot);
     if (shard === undefined) return undefined;
     let calls = this.#byShard.get(shard);
     if (calls === undefined) {
-      const sessions = sessionsOf(shard);
-      calls = { shard, sessions, queues: laneQueues(operationsMax, sessions), inFlight: [0, 0, 0, 0, 0, 0] };
+      const sessions = sessionsOf(shard, this.#parentOf(shard));
+      calls = { shard, sessions, queues: laneQueues(operationsMax, sessions, order), inFlight: [0, 0, 0, 0, 0, 0] };
       this.#byShard.set(shard, calls);
     }
     return calls;
@@ -185,6 +187,16 @@ export class ShardQueues {
     await Promise.all([...this.#byShard.values()].flatMap(({ sessions }) => sessions?.close() ?? []));
   }
 
+  /** The last shard with calls that had these slots before a split. */
+  #parentOf({ slots: { firstSlot } }: Shard): ParentSessions | undefined {
+    const hasSlot = ({ shard: { slots } }: ShardCalls): boolean =>
+      slots.firstSlot <= firstSlot && firstSlot < slots.endSlot;
+    const { sessions: keeper, queues } = [...this.#byShard.values()].findLast(hasSlot) ?? {};
+    return (
+      keeper && queues && { keeper, hasQueued: () => queues[Lane.write].length + queues[Lane.singleWrite].length > 0 }
+    );
+  }
+
   #hasRoom(server: ServerState | undefined, inFlightMax: number, nowMs: number): boolean {
     if (server === undefined) return true;
     const { sent, holdMs } = server;
@@ -216,6 +228,5 @@ function isSmall({ isFull, operations }: ShardBatch): boolean {
 
 function slotOfCall(operation: Operation): number | undefined {
   if (operation.kind !== 'single') return slotOf(operation.kind === 'get' ? operation.key : operation.request.key);
-  const { target } = operation;
-  return typeof target === 'bigint' ? slotOfLease(target) : target && slotOf(target);
+  return operation.target === undefined ? undefined : slotOfLease(operation.target);
 }

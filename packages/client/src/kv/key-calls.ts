@@ -19,7 +19,9 @@ import { type KeyValue, keyValueOf } from '../base/key-value.js';
 import { traceMethods } from '../base/spans.js';
 import {
   type GetOperation,
+  isNewest,
   newOperation,
+  unsent,
   type WriteMethod,
   type WriteOperation,
   type WriteRequest,
@@ -42,7 +44,7 @@ import {
   type WriteOptions,
   writeFields,
 } from './call-options.js';
-import { submitWhenKnown, type VerbDeps } from './verb-deps.js';
+import type { VerbDeps } from './verb-deps.js';
 
 /** The result of `set`. */
 export interface SetResult {
@@ -100,6 +102,7 @@ export class KeyCalls {
         newOperation<GetOperation>({
           kind: 'get',
           lane: laneOf(read),
+          isOrdered: this.#deps.isOrdered && isNewest(read),
           key: bytes,
           read,
           timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
@@ -131,6 +134,7 @@ export class KeyCalls {
         session: 0,
         sequence: 0,
         firstUnacknowledged: 0,
+        after: undefined,
       };
       this.#write(setMethod, request, options, reject, ({ revision, createRevision, version }) =>
         resolve({ revision, createRevision, version }),
@@ -186,18 +190,18 @@ export class KeyCalls {
     const operation = newOperation<WriteOperation<Response>>({
       kind: 'write',
       lane: Lane.write,
+      isOrdered: this.#deps.isOrdered,
       method,
       request,
       timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
       resolve,
       reject,
     });
-    submitWhenKnown(this.#deps, operation, options.signal);
+    this.#deps.dispatcher.submit(operation, options.signal);
   }
 }
 
 const none = {};
-const unsent = { keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
 const incrementNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'by', 'min', 'max', 'ttl']);
 
 const setMethod: WriteMethod<Init<SetRequest>, SetResponse> = {

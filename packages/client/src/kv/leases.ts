@@ -18,7 +18,6 @@ import type { Closer } from '../base/closer.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { traceMethods } from '../base/spans.js';
-import { Lane } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
 import { type Moment, msSince, now } from './moment.js';
@@ -145,9 +144,7 @@ export class Leases {
     do {
       const page = { cursor, limit: LIST_PAGE_LEASES, owners: true };
       const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, ...page });
-      const answer = response.decode(
-        await singleCall(verbs, { path, lane: Lane.lease, encode, target: undefined }, options),
-      );
+      const answer = response.decode(await singleCall(verbs, { path, encode, target: undefined }, options));
       for (const { lease, ttlMs, remainingMs, owner } of answer.leases)
         all.push(leaseInfo(lease, ttlMs, remainingMs, owner));
       cursor = answer.cursor;
@@ -212,7 +209,7 @@ export class Leases {
       return request.encode({ keyspace, ttlMs, lease: id });
     };
     try {
-      await singleCall(verbs, { path, lane: Lane.lease, encode, target: id }, options);
+      await singleCall(verbs, { path, encode, target: id }, options);
       return sent.at(-1);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'LEASE_EXISTS') throw error;
@@ -382,7 +379,7 @@ class KeptLease implements Lease {
       sent = now(clock);
       return request.encode({ keyspace, lease: this.id });
     };
-    await singleCall(verbs, { path, lane: Lane.lease, encode, target: this.id }, options);
+    await singleCall(verbs, { path, encode, target: this.id }, options);
     return sent;
   }
 }

@@ -21,7 +21,9 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { tracedPages } from '../base/spans.js';
 import { errorOf } from '../calls/call-errors.js';
-import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
+import type { KeyOrder } from '../calls/key-order.js';
+import { spanOf } from '../calls/key-span.js';
+import { isNewest, newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { failureOf, isOfServer, isTooStale, withServer } from '../servers/failure.js';
@@ -59,6 +61,8 @@ export interface ListDeps {
   readonly deps: ClientDeps;
   readonly servers: Servers;
   readonly openLists: OpenLists;
+  /** Undefined if lists don't wait for earlier writes. */
+  readonly order: KeyOrder | undefined;
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly extendsAttempts?: boolean | undefined;
@@ -143,9 +147,12 @@ async function* withRetries<Part>(
   const ends = [list.closer.onClose(() => ended.abort())];
   if (signal !== undefined) ends.push(list.aborts.listen(signal, () => ended.abort(signal.reason)));
   const { clock } = list.deps;
-  const ticket = list.openLists.enter(listing, laneOf(listing.read));
+  let ticket: ListTicket | undefined;
   try {
-    if (ticket.turn !== undefined) await waitInLine(list, listing, ticket);
+    const written = isNewest(listing.read) && listing.cursor === '' && list.order?.untilWritten(spanOf(listing));
+    if (written instanceof Promise) await waitFor(list, listing, written, 'writes');
+    ticket = list.openLists.enter(listing, laneOf(listing.read));
+    if (ticket.turn !== undefined) await waitFor(list, listing, ticket.turn.promise, 'lists and counts');
     while (listing.limit === 0 || listing.rows < listing.limit) {
       if (listing.signal.aborted) throw cancelled(list, listing);
       const lane = hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read);
@@ -168,23 +175,23 @@ async function* withRetries<Part>(
     }
     return undefined;
   } finally {
-    list.openLists.leave(ticket);
+    if (ticket !== undefined) list.openLists.leave(ticket);
     for (const end of ends) end();
   }
 }
 
 /** The wait counts towards the time for the first row. */
-async function waitInLine(list: ListDeps, listing: Listing, ticket: ListTicket): Promise<void> {
+async function waitFor(list: ListDeps, listing: Listing, earlier: Promise<unknown>, what: string): Promise<void> {
   const { clock } = list.deps;
-  const leave = (): void => list.openLists.leave(ticket);
-  const timer = clock.schedule(listing.untilMs - clock.nowMs(), leave);
-  const stopListening = list.aborts.listen(listing.signal, leave);
-  const hasTurn = await ticket.turn?.promise;
+  const ended = new Deferred<void>();
+  const timer = clock.schedule(listing.untilMs - clock.nowMs(), ended.resolve);
+  const stopListening = list.aborts.listen(listing.signal, ended.resolve);
+  const hasTurn = !listing.signal.aborted && (await Promise.race([earlier.then(() => true), ended.promise]));
   timer.cancel();
   stopListening();
   if (listing.signal.aborted) throw cancelled(list, listing);
   if (hasTurn === true && clock.nowMs() < listing.untilMs) return;
-  const message = `listing keys timed out: no key arrived within ${listing.timeoutMs} ms; it waited for earlier lists and counts of this client, and was not sent`;
+  const message = `listing keys timed out: no key arrived within ${listing.timeoutMs} ms; it waited for earlier ${what} of this client, and was not sent`;
   throw new ClientError('TIMEOUT', message);
 }
 

@@ -1,22 +1,65 @@
-/** What the client must know about a transaction before it sends it: its size, and a key for its slot. */
+/** Sends a transaction, with what the client must know about it: its size, its keys, and its slot. */
 import { type Init, requestBytesCeiling, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
-import type { Txn as WireTxn } from '@kvorum/protocol/kvorum/v1/txn.js';
+import type { TxnResponse, Txn as WireTxn } from '@kvorum/protocol/kvorum/v1/txn.js';
 import { ALLOWED_REQUEST_BYTES } from '../base/bytes.js';
+import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import { spansOf } from '../calls/key-span.js';
+import { newOperation, txnMethod, type WriteOperation } from '../calls/operation.js';
+import { Lane } from '../servers/endpoint.js';
+import { type CallOptions, timeoutOf } from './call-options.js';
+import type { VerbDeps } from './verb-deps.js';
 
 /** The lowest possible key. */
 export const firstKey = new Uint8Array(1);
 
-/** Refuses a transaction that is too large, as the server would, before it is encoded and sent. */
-export function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>): void {
+/** One that keeps its order shares the batches of the other writes. @param level as for `Dispatcher.submit` */
+export function sendTxn(
+  deps: VerbDeps,
+  txn: Init<WireTxn>,
+  options: CallOptions,
+  level?: number,
+): Promise<TxnResponse> {
+  return newCall((resolve, reject) => {
+    const { isOrdered } = deps;
+    const [key, bytes] = [someKeyOf(txn), checkSize(txn)];
+    const request = {
+      key,
+      bytes,
+      txn,
+      keyspace: '',
+      session: 0,
+      sequence: 0,
+      firstUnacknowledged: 0,
+      after: undefined,
+    };
+    const operation = newOperation<WriteOperation<TxnResponse>>({
+      kind: 'write',
+      lane: isOrdered ? Lane.write : Lane.singleWrite,
+      isOrdered,
+      spans: isOrdered ? spansOf(txn) : undefined,
+      method: txnMethod,
+      request,
+      timeoutMs: timeoutOf(options, deps.timeoutMs),
+      resolve,
+      reject,
+    });
+    deps.dispatcher.submit(operation, options.signal, level);
+  });
+}
+
+/** Refuses a transaction that is too large, as the server would, before it is encoded and sent. Returns its size. */
+function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>): number {
   if (Math.max(compares.length, success.length, failure.length) > txnOperationsMax) {
     const allowed = `up to ${txnOperationsMax} comparisons, and up to ${txnOperationsMax} operations in each of the two branches`;
     throw invalidArgument('txn', `the transaction is too large; allowed: ${allowed}`);
   }
   let bytes = 0;
   for (const compare of compares) bytes += bytesOf(compare);
-  for (const step of [...success, ...failure]) bytes += bytesOf(step.get ?? step.set ?? step.delete ?? step.increment);
-  if (bytes <= requestBytesCeiling) return;
+  for (const step of [...success, ...failure])
+    bytes +=
+      step.txn === undefined ? bytesOf(step.get ?? step.set ?? step.delete ?? step.increment) : checkSize(step.txn);
+  if (bytes <= requestBytesCeiling) return bytes;
   const message = `keys and values of the transaction have ${bytes} bytes together; allowed: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
 }
@@ -40,7 +83,7 @@ export function fitsEveryNode(txn: Init<WireTxn>): boolean {
 type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'end']?: Uint8Array | undefined };
 
 /** A key, or the start of a range. In a sharded keyspace, the server refuses the transaction unless all have its slot. */
-export function someKeyOf({ compares = [], success = [], failure = [] }: Init<WireTxn>): Uint8Array {
+function someKeyOf({ compares = [], success = [], failure = [] }: Init<WireTxn>): Uint8Array {
   const step = success[0] ?? failure[0];
   if (compares.length === 0 && step?.txn !== undefined) return someKeyOf(step.txn);
   const first: ByteFields | undefined =

@@ -24,7 +24,7 @@ async function sent(build: (txn: Txn<[], [], 'then'>) => Pick<Txn, 'commit'>): P
   const call = cluster.calls.find(({ method }) => method === 'Txn');
   await clock.until(client.close());
   const { txn, ...others } = request.decode(call?.request ?? assert.fail('nothing was sent'));
-  assert.deepEqual(others, { keyspace: '', session: 1, sequence: 1, firstUnacknowledged: 1 });
+  assert.deepEqual(others, { keyspace: '', session: 1, sequence: 1, firstUnacknowledged: 1, after: [] });
   return txn;
 }
 

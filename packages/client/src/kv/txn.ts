@@ -4,7 +4,6 @@
  * Longer than 400 lines because the builder stands beside the interface that gives its results their types.
  */
 import { comparesAsNumber, digitsOf, type Init, numbersAllowed } from '@kvorum/protocol';
-import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import {
   type Txn as WireTxn,
@@ -22,7 +21,6 @@ import { encodeJson, JsonValue } from '../base/json-value.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
 import { traceMethods } from '../base/spans.js';
-import { Lane } from '../servers/endpoint.js';
 import {
   type CallOptions,
   checkCallOptions,
@@ -35,8 +33,7 @@ import { claimMessage, type ClaimOptions, type ClaimResult } from './claims.js';
 import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
-import { singleCall } from './single-call.js';
-import { checkSize, firstKey, fitsEveryNode, someKeyOf } from './txn-request.js';
+import { firstKey, fitsEveryNode, sendTxn } from './txn-request.js';
 import type { VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
@@ -335,7 +332,6 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
 
   async commit(options: CallOptions = {}): Promise<TxnResult<never, never>> {
     checkCallOptions(options);
-    const { path, request, response } = kvMethods.txn;
     const operationsOf = (steps: readonly Step[]) => steps.map(({ operation }) => operation);
     // A copy, because the caller may add more calls for another commit.
     const [success, failure, guards] = [[...this.#success], [...this.#failure], [...this.#guards]];
@@ -347,16 +343,12 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
       success: operationsOf(success),
       failure: operationsOf(failure),
     };
-    checkSize(txn);
     if (success.some(hasLarger) || failure.some(hasLarger)) {
       const whole = { ...txn, success: success.map(largestOf), failure: failure.map(largestOf) };
       if (fitsEveryNode(guarded(whole, guards))) Object.assign(txn, whole);
     }
-    const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
-      request.encode({ txn: guarded(txn, guards), keyspace, ...session });
     const level = txn.compares.some(({ number }) => number !== undefined) ? NUMBERS_LEVEL : undefined;
-    const call = { path, lane: Lane.singleWrite, encode, level, target: guards[0]?.key ?? someKeyOf(txn) };
-    const answer = response.decode(await singleCall(this.#deps, call, options));
+    const answer = await sendTxn(this.#deps, guarded(txn, guards), options, level);
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
     return resultOf(own, own.succeeded ? success : failure);
   }

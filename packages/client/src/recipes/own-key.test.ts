@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { KeyCalls } from '../kv/key-calls.js';
 import { programsOnNode } from '../testing/programs.js';
 
 for (const kind of ['lock', 'election'] as const) {
@@ -22,7 +23,7 @@ test('a read that fails does not end a lock', async (t) => {
   const kv = await testNode();
   t.after(() => kv.close());
   const lock = await kv.lock('a');
-  const get = t.mock.method(kv, 'get', () => Promise.reject(new Error('no answer')));
+  const get = t.mock.method(KeyCalls.prototype, 'get', () => Promise.reject(new Error('no answer')));
   await kv.deletePrefix('locks/a/');
   await kv.advance('365d');
   assert.deepEqual([get.mock.callCount(), lock.signal.aborted], [1, false]);

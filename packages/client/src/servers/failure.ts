@@ -101,9 +101,14 @@ export function isUnauthenticated({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'UNAUTHENTICATED';
 }
 
-/** The server is healthy, but the answer of the batch had no room for this read. */
+/** The server is healthy, but the answer of the batch had no room for this read, or for those of this transaction. */
 export function isAnswerFull({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'TOO_MANY_REQUESTS' && error.details.field === 'operations';
+}
+
+/** A write that this one follows had not arrived. */
+export function isOutOfOrder({ error, isAnswer }: Failure): boolean {
+  return isAnswer && error.code === 'SEQUENCE_REFUSED' && error.details.field === 'after';
 }
 
 /** The response or the buffered calls exceed a limit of the connection. Smaller batches may succeed. */

@@ -25,6 +25,9 @@ const ASK_EXTRA_MS = 5_000;
 const HEAD_START_MS = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
 const JITTER = 0.2;
+/** While the cluster is below this level, rounds are at most `UPGRADE_MS` apart: calls keep their order only from it. */
+export const ORDER_LEVEL = 8;
+const UPGRADE_MS = 5_000;
 const tooLate = failureOf(new Error('timed out before a request could be sent to any node'));
 
 const OLDER_NODES =
@@ -216,7 +219,10 @@ export class Resolver {
     const { random } = this.#deps;
     if (this.#failedRounds > 0) return backoffMs(this.#failedRounds, random) + GAP_MS;
     // If a server or the history id stays unknown for long, ask for it less and less often.
-    const { refreshMs } = this.#options;
+    const refreshMs = Math.min(
+      this.#options.refreshMs,
+      this.#servers.featureLevel < ORDER_LEVEL ? UPGRADE_MS : Infinity,
+    );
     const fullMs = this.#partialRounds === 0 ? refreshMs : Math.min(GAP_MS * 2 ** this.#partialRounds, refreshMs);
     return fullMs * (1 - JITTER * random.next());
   }

@@ -65,6 +65,8 @@ export class Servers {
   history: History = { id: 0 };
   /** The feature level that all servers are known to support. Never decreases within a history. */
   featureLevel = 0;
+  /** A session has been opened, so a low level is no longer that of a cluster that has just begun. */
+  isLevelSettled = false;
   /** Undefined unless the keyspace is known to be sharded. That is known together with the feature level. */
   shards: ShardMap | undefined = undefined;
   /** Whether the keyspace evicts keys, by the last answer. Known together with the feature level, too. */
@@ -284,6 +286,7 @@ export class Servers {
   #beginHistory(id: number, notFound: KvorumError | undefined): void {
     this.history = { id };
     this.featureLevel = 0;
+    this.isLevelSettled = false;
     this.isCache = false;
     this.shards = undefined;
     this.#notFound = notFound;

@@ -4,6 +4,9 @@
  *
  * A sharded keyspace has a keeper for each shard. Only writes keep those sessions alive, because keep-alives would cost
  * a timer and a log entry per shard. One that was unused for long is replaced before it can expire under a write.
+ *
+ * After a split, each child has a copy of its parent's session, and goes on with that once the parent's writes have
+ * ended. In a new session, a write could be followed by an earlier one whose outcome was unknown.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { attemptTimes, doubledLimit } from '../base/attempt-times.js';
@@ -13,7 +16,8 @@ import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { type Failure, failureOf, isTooSlow, isUnauthenticated, moreInformative } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
-import { Session } from './session.js';
+import type { Session } from './session.js';
+import { SessionWindow } from './session-window.js';
 
 /** The time limit for closing the session. */
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -27,6 +31,13 @@ export interface SessionKeeperOptions {
   readonly attemptTimeoutMs: number;
   readonly extendsAttempts?: boolean;
   readonly shard?: Shard | undefined;
+  readonly parent?: ParentSessions | undefined;
+}
+
+/** Of the shard before a split, which gets no new calls. */
+export interface ParentSessions {
+  readonly keeper: SessionKeeper;
+  readonly hasQueued: () => boolean;
 }
 
 /** What waits for a session. */
@@ -46,6 +57,7 @@ export class SessionKeeper {
   #session: Session | undefined = undefined;
   /** Names the shard, if there is one. */
   readonly #place: (Shard['slots'] & { readonly key: Uint8Array }) | undefined;
+  #parent: ParentSessions | undefined;
   #usedMs = 0;
   #isOpening = false;
   #failures = 0;
@@ -61,6 +73,7 @@ export class SessionKeeper {
     this.#servers = servers;
     this.#options = options;
     this.#waiter = waiter;
+    this.#parent = options.parent;
     this.#keyspace = options.keyspace === 'default' ? '' : options.keyspace;
     this.#place = options.shard && { key: options.shard.someKey(), ...options.shard.slots };
   }
@@ -71,7 +84,7 @@ export class SessionKeeper {
 
   /** The session for new writes. If there is none, starts to open one and calls the waiter later. */
   current(): Session | undefined {
-    if (this.#session === undefined) this.#startOpening();
+    if (this.#session === undefined && this.#inherit() && this.#session === undefined) this.#startOpening();
     return this.#session;
   }
 
@@ -105,6 +118,18 @@ export class SessionKeeper {
     await this.#ask(path, bytes, CLOSE_TIMEOUT_MS).catch(() => undefined);
   }
 
+  /** Takes the parent's session, if it has one. Returns false while that is in use. */
+  #inherit(): boolean {
+    if (this.#parent === undefined) return true;
+    const { keeper, hasQueued } = this.#parent;
+    if (hasQueued() || !keeper.#inherit() || keeper.#session?.window.isEmpty === false) return false;
+    this.#parent = undefined;
+    this.#session = keeper.#session && { ...keeper.#session, window: keeper.#session.window.continued() };
+    this.#usedMs = keeper.#usedMs;
+    this.use(this.#deps.clock.nowMs());
+    return true;
+  }
+
   #startOpening(): void {
     if (this.#isOpening || this.#timer !== undefined || this.#isClosed) return;
     this.#isOpening = true;
@@ -130,12 +155,16 @@ export class SessionKeeper {
     // Calls wait for this attempt however long an outage has lasted, so its limit doubles only once.
     const limitMs = doubledLimit(this.#options, this.#wasTooShort ? 1 : 0);
     const { bytes, endpoint } = await this.#ask(path, opening, limitMs, extendsAttempts === true ? limitMs : 0);
-    const { session, idleMs, window, historyId } = response.decode(bytes);
+    const { session, idleMs, window, historyId, featureLevel } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
       throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
     // A client that connected during the first election has no id yet, and would repeat writes in another history.
     if (history === this.#servers.history) this.#servers.learnHistoryId(historyId, endpoint);
-    return new Session(session, idleMs, window);
+    if (history === this.#servers.history) {
+      this.#servers.featureLevel = Math.max(this.#servers.featureLevel, featureLevel);
+      this.#servers.isLevelSettled = true;
+    }
+    return { id: session, idleMs, window: new SessionWindow(window) };
   }
 
   #opened(session: Session): void {

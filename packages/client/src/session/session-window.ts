@@ -6,11 +6,13 @@ export class SessionWindow {
   readonly #size: number;
   /** For each number from `firstUnacknowledged`, at its index modulo the size: whether it was released. */
   readonly #released: Uint8Array;
-  #first = 1;
-  #next = 1;
+  #first: number;
+  #next: number;
 
   /** @param size how many numbers can be in use, counted from the first unacknowledged one */
-  constructor(size: number) {
+  constructor(size: number, first = 1) {
+    this.#first = first;
+    this.#next = first;
     this.#size = size;
     this.#released = new Uint8Array(size);
   }
@@ -20,8 +22,17 @@ export class SessionWindow {
     return this.#first;
   }
 
+  get isEmpty(): boolean {
+    return this.#next === this.#first;
+  }
+
   get isFull(): boolean {
     return this.#next >= this.#first + this.#size;
+  }
+
+  /** A window that goes on where this empty one ends. */
+  continued(): SessionWindow {
+    return new SessionWindow(this.#size, this.#next);
   }
 
   /** The next number. Undefined while the window is full. */

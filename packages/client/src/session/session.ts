@@ -1,14 +1,8 @@
 /** An open session. */
-import { SessionWindow } from './session-window.js';
+import type { SessionWindow } from './session-window.js';
 
-export class Session {
+export interface Session {
   readonly id: number;
   readonly idleMs: number;
   readonly window: SessionWindow;
-
-  constructor(id: number, idleMs: number, windowSize: number) {
-    this.id = id;
-    this.idleMs = idleMs;
-    this.window = new SessionWindow(windowSize);
-  }
 }

@@ -114,6 +114,11 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     this.#first.catch(() => undefined);
   }
 
+  /** The stored keys. @internal */
+  get keys(): KeyChoice {
+    return this.#request.keys;
+  }
+
   /** Whether the watch has ended. A batch that was read before may still follow. */
   get hasEnded(): boolean {
     return this.#hasEnded;

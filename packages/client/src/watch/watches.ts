@@ -10,6 +10,8 @@ import type { Closer } from '../base/closer.js';
 import type { ClientDeps } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
+import { spanOf } from '../calls/key-span.js';
+import type { StartingWatches } from '../calls/starting-watches.js';
 import { Lane } from '../servers/endpoint.js';
 import { failureOf, withServer } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
@@ -25,15 +27,28 @@ export interface WatchesOptions {
   readonly keyspace: string;
 }
 
+interface WatchOwner {
+  readonly prefix: KeyPrefix;
+  readonly closer: Closer;
+  readonly isOrdered: boolean;
+}
+
 /** Opens watches, and ends them when their `Kv` closes or the history changes. */
 export class Watches {
   readonly #deps: Pick<ClientDeps, 'clock' | 'random'>;
   readonly #servers: Servers;
   readonly #keyspace: string;
   readonly #pace: ResumePace;
+  readonly #starting: StartingWatches;
   readonly #open = new Set<Pick<Watch, 'fail'>>();
 
-  constructor(deps: Pick<ClientDeps, 'clock' | 'random'>, servers: Servers, { keyspace }: WatchesOptions) {
+  constructor(
+    deps: Pick<ClientDeps, 'clock' | 'random'>,
+    servers: Servers,
+    starting: StartingWatches,
+    { keyspace }: WatchesOptions,
+  ) {
+    this.#starting = starting;
     this.#deps = deps;
     this.#pace = new ResumePace(deps.clock);
     this.#servers = servers;
@@ -42,7 +57,7 @@ export class Watches {
 
   /** Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
   open<Value>(
-    { prefix, closer }: { readonly prefix: KeyPrefix; readonly closer: Closer },
+    { prefix, closer, isOrdered }: WatchOwner,
     options: WatchOptions,
     show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>,
     onContact?: (contact: Contact) => void,
@@ -58,6 +73,9 @@ export class Watches {
     const watch = new Watch(deps, options, this.#keyspace);
     if (watch.hasEnded) return watch;
     this.#open.add(watch);
+    // A watch from a revision or a cursor misses nothing.
+    if (isOrdered && !options.fromRevision && options.cursor === undefined)
+      this.#starting.add(spanOf(watch.keys), watch.started());
     stopListening = closer.onClose(() => watch.fail(closer.error()));
     return watch;
   }

@@ -15,6 +15,15 @@ const HEAP_ARRAY_BYTES_MAX = 64;
 /** An empty byte string, shared. */
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
+export function readU16(bytes: Uint8Array, at: number): number {
+  return byteAt(bytes, at) | (byteAt(bytes, at + 1) << 8);
+}
+
+export function writeU16(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+}
+
 /** Reads a little-endian u32. */
 export function readU32(bytes: Uint8Array, at: number): number {
   return (

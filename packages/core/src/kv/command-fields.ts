@@ -2,16 +2,15 @@
  * The decoders of command bodies (`command.ts`), and of the parts that the commands on keys share. Decoding allocates
  * nothing: fields are numbers, or offsets into the bytes.
  */
-import { EMPTY_BYTES, isSafeU64, readU32, readU64, TWO_POW_32 } from '../base/bytes.js';
+import { EMPTY_BYTES, isSafeU64, readU16, readU32, readU64, TWO_POW_32 } from '../base/bytes.js';
 import {
+  encodedStampBytes,
   FLAG_EXPIRED,
   FLAG_IF_MOD_REVISION,
   FLAG_LEASE,
-  FLAG_SESSION,
   FLAG_TTL,
   KEY_BYTES_MAX,
   LEASE_TTL_MS_MAX,
-  SESSION_STAMP_BYTES,
   TTL_MS_MAX,
 } from './command.js';
 import { DecodeError } from './errors.js';
@@ -43,6 +42,8 @@ export class CommandFields {
   session = 0;
   sequence = 0;
   firstUnacknowledged = 0;
+  /** The sequences of the writes that must go first. The decoder fills as many as the command's head says. */
+  readonly after: number[] = [];
   /** ifModRevision of a put or delete. */
   revision = 0;
   /** The last number of a command that has only numbers, such as the revision of a compaction. */
@@ -75,8 +76,8 @@ export function decodeCaller(fields: CommandFields, kind: number): CommandCaller
 
 /** Decodes the session stamp, if there is one. The rest of the body follows it. */
 export function decodeStamp(fields: CommandFields): void {
-  const { bodyStart: at, bodyEnd } = fields;
-  const stampBytes = (fields.flags & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
+  const { bodyStart: at, bodyEnd, after } = fields;
+  const stampBytes = encodedStampBytes(fields.flags, after.length);
   fields.check(bodyEnd - at >= stampBytes, 'command body is cut short');
   fields.restStart = at + stampBytes;
   fields.restEnd = bodyEnd;
@@ -88,6 +89,11 @@ export function decodeStamp(fields: CommandFields): void {
     fields.session > 0 && fields.firstUnacknowledged > 0 && fields.sequence >= fields.firstUnacknowledged,
     'session stamp out of range',
   );
+  for (let index = 0; index < after.length; index += 1) {
+    const distance = readU16(fields.bytes, at + 24 + 2 * index);
+    fields.check(distance > 0 && distance < fields.sequence, 'session stamp out of range');
+    after[index] = fields.sequence - distance;
+  }
 }
 
 export function decodeEmpty(fields: CommandFields): void {

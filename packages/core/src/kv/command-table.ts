@@ -8,7 +8,7 @@ import { assert } from '../base/assert.js';
 import { byteAt } from '../base/bytes.js';
 import type { CommandType } from './command.js';
 import type { CommandRow } from './execution.js';
-import { OWNERS_LEVEL } from './feature-level.js';
+import { ORDER_LEVEL, OWNERS_LEVEL } from './feature-level.js';
 import { keyCommands } from './key-commands.js';
 import { leaseCommands } from './lease-commands.js';
 import { CALLER_NONE } from './owners.js';
@@ -46,6 +46,7 @@ export function levelWithFlags(row: CommandRow, flags: number): number | undefin
 export function levelOfCommand(bytes: Uint8Array): number {
   const level = levelWithFlags(rowOf(bytes), byteAt(bytes, 1));
   assert(level !== undefined, 'a valid command has only the flags of its row');
+  if (bytes[3] !== 0) return Math.max(level, ORDER_LEVEL);
   return bytes[2] === CALLER_NONE ? level : Math.max(level, OWNERS_LEVEL);
 }
 

@@ -6,7 +6,7 @@
  * |---|---|
  * | 0 | type u8 |
  * | 1 | flags u8: which optional fields the body has |
- * | 2 | kind of caller u8 (`owners.ts`); reserved u8, zero |
+ * | 2 | kind of caller u8 (`owners.ts`); number of writes that the session stamp follows u8 |
  * | 4 | length of the rest u32 |
  * | 8 | [caller's id u64], body |
  *
@@ -32,14 +32,15 @@
  * - revokeLease: [term u64] lease u64; with a caller who is not root, ranges: each start and end as length u32, bytes
  * - keepLease: lease u64
  *
- * A session stamp is session u64, sequence u64, firstUnacknowledged u64.
+ * A session stamp is session u64, sequence u64, firstUnacknowledged u64, and for each write that it follows, how far
+ * its sequence is below u16.
  *
  * Each command has a row in `command-table.ts`. Decoding is strict, so that a replica never guesses what an unknown
  * command means. Longer than 400 lines because it has the encoder of every command.
  */
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
-import { copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
+import { copyBytes, writeI64, writeU16, writeU32, writeU64 } from '../base/bytes.js';
 import { type Children, isCache, type Quota } from './meta.js';
 import type { KeyRange } from './read-types.js';
 
@@ -109,7 +110,7 @@ export const FLAG_NUMBERS = 2;
 /** The cache of a setQuota evicts its oldest keys. This is the bit of FLAG_LEASE. */
 export const FLAG_OLDEST = 1;
 
-export const SESSION_STAMP_BYTES = 24;
+const STAMP_HEAD_BYTES = 24;
 
 /** Bytes after the key of an increment. */
 export const INCREMENT_BYTES = 24;
@@ -144,6 +145,8 @@ export interface SessionStamp {
   readonly sequence: number;
   /** The client knows the outcomes of all writes with lower sequences and will not repeat them. At most `sequence`. */
   readonly firstUnacknowledged: number;
+  /** The write is refused until those with these sequences have ended. Each is below `sequence`, within the window. */
+  readonly after?: readonly number[] | undefined;
 }
 
 /** Conditions and options of a put. */
@@ -217,7 +220,7 @@ export function encodePut(key: Uint8Array, value: Uint8Array, options: PutOption
   }
   if (options.session !== undefined) {
     flags |= FLAG_SESSION;
-    body += SESSION_STAMP_BYTES;
+    body += stampBytes(options.session);
   }
   const command = startCommand(COMMAND_PUT, flags, body, pool);
   let at = writeStamp(command, options.session);
@@ -254,9 +257,7 @@ export function encodeDelete(key: Uint8Array, options: DeleteOptions = {}): Uint
     (expiredInTerm === undefined ? 0 : FLAG_EXPIRED) |
     (options.session === undefined ? 0 : FLAG_SESSION);
   const optional =
-    (ifModRevision === undefined ? 0 : 8) +
-    (expiredInTerm === undefined ? 0 : 8) +
-    (options.session === undefined ? 0 : SESSION_STAMP_BYTES);
+    (ifModRevision === undefined ? 0 : 8) + (expiredInTerm === undefined ? 0 : 8) + stampBytes(options.session);
   const command = startCommand(COMMAND_DELETE, flags, optional + 4 + key.length + (rangeEnd?.length ?? 0));
   let at = writeStamp(command, options.session);
   if (ifModRevision !== undefined) {
@@ -447,7 +448,7 @@ function startKeyCommand(
   pool: BytePool | undefined,
 ): Uint8Array {
   const flags = (session === undefined ? 0 : FLAG_SESSION) | (ttlMs === undefined ? 0 : FLAG_TTL);
-  const optional = (session === undefined ? 0 : SESSION_STAMP_BYTES) + (ttlMs === undefined ? 0 : 8);
+  const optional = stampBytes(session) + (ttlMs === undefined ? 0 : 8);
   const command = startCommand(type, flags, optional + 4 + key.length + restBytes, pool);
   let at = writeStamp(command, session);
   if (ttlMs !== undefined) {
@@ -465,15 +466,31 @@ function encodeNumber(type: CommandType, value: number, flags = 0): Uint8Array {
   return command;
 }
 
+export function stampBytes(stamp: SessionStamp | undefined): number {
+  return stamp === undefined ? 0 : STAMP_HEAD_BYTES + 2 * (stamp.after?.length ?? 0);
+}
+
+/** The same for an encoded command, from its flags and byte 3. */
+export function encodedStampBytes(flags: number, afterCount: number): number {
+  return (flags & FLAG_SESSION) === 0 ? 0 : STAMP_HEAD_BYTES + 2 * afterCount;
+}
+
 /** Writes the session stamp, if any, at the start of a body; returns the offset after it. */
 export function writeStamp(command: Uint8Array, stamp: SessionStamp | undefined): number {
   if (stamp === undefined) return COMMAND_HEAD_BYTES;
-  const { session, sequence, firstUnacknowledged } = stamp;
+  const { session, sequence, firstUnacknowledged, after } = stamp;
   assert(session > 0 && firstUnacknowledged > 0 && sequence >= firstUnacknowledged, 'session stamp out of range');
   writeU64(command, COMMAND_HEAD_BYTES, session);
   writeU64(command, COMMAND_HEAD_BYTES + 8, sequence);
   writeU64(command, COMMAND_HEAD_BYTES + 16, firstUnacknowledged);
-  return COMMAND_HEAD_BYTES + SESSION_STAMP_BYTES;
+  let at = COMMAND_HEAD_BYTES + STAMP_HEAD_BYTES;
+  if (after === undefined) return at;
+  command[3] = after.length;
+  for (const earlier of after) {
+    writeU16(command, at, sequence - earlier);
+    at += 2;
+  }
+  return at;
 }
 
 /** An encoded command with an empty body. */

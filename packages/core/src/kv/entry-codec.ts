@@ -154,7 +154,9 @@ export class CommandCursor extends CommandFields {
     this.check(bytes.length - head >= COMMAND_HEAD_BYTES, 'command head is cut short');
     this.type = byteAt(bytes, head);
     this.flags = byteAt(bytes, head + 1);
-    this.check(byteAt(bytes, head + 3) === 0, 'reserved bytes are not zero');
+    const afterCount = byteAt(bytes, head + 3);
+    this.check(afterCount === 0 || (this.flags & FLAG_SESSION) !== 0, 'reserved bytes are not zero');
+    if (this.after.length !== afterCount) this.after.length = afterCount;
     this.bodyStart = head + COMMAND_HEAD_BYTES;
     const end = this.bodyStart + readU32(bytes, head + 4);
     this.check(end <= bytes.length, 'command body is cut short');

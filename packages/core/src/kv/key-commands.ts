@@ -20,7 +20,7 @@ import {
   INCREMENT_BYTES,
   limitOf,
   RANGE_END_BYTES_MAX,
-  SESSION_STAMP_BYTES,
+  encodedStampBytes,
 } from './command.js';
 import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
@@ -32,7 +32,7 @@ import { bodyStartOf } from './owners.js';
 import { NO_GROWTH } from './quota.js';
 import { isLook, roomOfPut, roomOfTransaction } from './room.js';
 import { leaseOf } from './row-reader.js';
-import { runOnce, type WriteResult } from './session-commands.js';
+import { runOnce } from './session-commands.js';
 import type { Transaction } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
@@ -109,7 +109,7 @@ function decodePut(fields: CommandFields): void {
   decodeKeyed(fields);
 }
 
-function runPut(execution: Execution): WriteResult {
+function runPut(execution: Execution): WriteOutcome {
   const { state, fields, writer } = execution;
   const { index, currentRevision: revision } = state;
   const { source } = writer;
@@ -156,7 +156,7 @@ function decodeIncrement(fields: CommandFields): void {
     fields.check(Number.isSafeInteger(readI64(fields.bytes, at)), 'number out of range');
 }
 
-function runIncrement({ state, fields, writer, counter, quota }: Execution): WriteResult {
+function runIncrement({ state, fields, writer, counter, quota }: Execution): WriteOutcome {
   const { index, currentRevision: revision } = state;
   const { bytes, keyStart, keyEnd, restStart: at } = fields;
   const isKnown = index.locate(bytes, keyStart, keyEnd);
@@ -189,7 +189,7 @@ function runCopying(execution: Execution, write: Parameters<typeof runOnce>[1]):
 }
 
 /** Writes the key again, with its value and a new deadline. */
-function* changeDeadline(execution: Execution): Task<WriteResult> {
+function* changeDeadline(execution: Execution): Task<WriteOutcome> {
   if (execution.budget.left === 0) yield;
   const { state, fields, writer, quota } = execution;
   const { index, currentRevision: revision } = state;
@@ -221,7 +221,7 @@ function* changeDeadline(execution: Execution): Task<WriteResult> {
   return { kind: 'expire', result: isPast ? 'missing' : 'changed', revision: revision + 1 };
 }
 
-function runTransaction(execution: Execution): WriteResult | Task<WriteResult> {
+function runTransaction(execution: Execution): WriteOutcome | Task<WriteOutcome> {
   const { fields, decoder, transactions } = execution;
   const transaction = decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY');
   if (fields.caller !== undefined && namesForeignLease(execution, transaction)) return execution.denied('lease');
@@ -279,7 +279,6 @@ function conditionHolds({ flags, revision }: CommandFields, modRevision: number)
 
 /** Of a valid command of that type. */
 function transactionIn(bytes: Uint8Array): Transaction {
-  const stampBytes = (byteAt(bytes, 1) & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
-  const start = bodyStartOf(bytes) + stampBytes;
+  const start = bodyStartOf(bytes) + encodedStampBytes(byteAt(bytes, 1), byteAt(bytes, 3));
   return new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND');
 }

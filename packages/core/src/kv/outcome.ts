@@ -1,8 +1,6 @@
 /**
- * The result of a command: plain data, one per command, in the order of the batch. Equal on all replicas. The table at
- * the end says how a session stores the result of a write.
+ * The result of a command: plain data, one per command, in the order of the batch. Equal on all replicas.
  */
-import { assert } from '../base/assert.js';
 import type { Quota } from './meta.js';
 
 /** The key was written. `createRevision` and `version` are the new ones. */
@@ -50,7 +48,7 @@ export interface TransactionRefusedOutcome extends IncrementRefusal {
   readonly part: number;
 }
 
-const STEP_REFUSALS = ['keyMissing', 'compacted', 'futureRevision', 'tooMuchCopied'] as const;
+export const STEP_REFUSALS = ['keyMissing', 'compacted', 'futureRevision', 'tooMuchCopied'] as const;
 
 /**
  * Nothing changed, because an operation of the chosen branch can't run: a put needs a key that is missing, the revision
@@ -129,7 +127,7 @@ export interface LeaseRefusedOutcome {
 
 /**
  * Nothing changed. The `lease` or `session` belongs to another user; or the lease has `keys` outside of the ranges of
- * its revocation. No session stores this, so the write can be sent again with other credentials.
+ * its revocation.
  */
 export interface DeniedOutcome {
   readonly kind: 'denied';
@@ -139,7 +137,7 @@ export interface DeniedOutcome {
   readonly revision: number;
 }
 
-/** Nothing changed, because the write does not fit. No session stores this, so the write can be sent again. */
+/** Nothing changed, because the write does not fit. */
 export interface OverQuotaOutcome {
   readonly kind: 'overQuota';
   readonly revision: number;
@@ -215,6 +213,8 @@ export type SessionRefusal =
   | 'sequenceAcknowledged'
   /** The write's sequence is too far ahead of the oldest unacknowledged one. */
   | 'sequenceBeyondWindow'
+  /** A write that this one follows has not ended. */
+  | 'earlierWriteMissing'
   /** The limit of open sessions is reached. */
   | 'tooManySessions';
 
@@ -251,14 +251,14 @@ export type WriteOutcome =
   | TransactionOutcome
   | TransactionRefusedOutcome
   | StepRefusedOutcome
-  | LeaseNotFoundOutcome;
+  | LeaseNotFoundOutcome
+  | DeniedOutcome
+  | OverQuotaOutcome;
 
 /** `revision` is the shard's revision right after the command, or for a repeated write, after its first execution. */
 export type Outcome =
   | WriteOutcome
-  | DeniedOutcome
   | EntryFullOutcome
-  | OverQuotaOutcome
   | CompactOutcome
   | CompareOutcome
   | FeatureLevelOutcome
@@ -278,118 +278,3 @@ export type Outcome =
 export type ApplyResult =
   | { readonly status: 'done'; readonly outcomes: readonly Outcome[] }
   | { readonly status: 'more' };
-
-/** An outcome as numbers, besides its revision. `session-codec.ts` stores them. */
-export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
-  readonly kind: Stored['kind'];
-  /** Stands for the kind. Never change it. */
-  readonly code: number;
-  /** Whether the numbers may be negative. */
-  readonly isSigned?: true;
-  /** At least two numbers. */
-  pack(outcome: Stored): readonly number[];
-  /** Need not check the numbers: the decoder refuses them unless `pack` gives the same ones. */
-  unpack(revision: number, first: number, second: number, more: readonly number[]): Stored;
-}
-
-/** The form of one kind of outcome. */
-type FormOf<Stored> = Stored extends WriteOutcome ? StoredForm<Stored> : never;
-
-const EXPIRE_RESULTS = ['changed', 'missing', 'hasLease'] as const;
-
-const storedForms = [
-  {
-    kind: 'put',
-    code: 1,
-    pack: ({ createRevision, version }) => [createRevision, version],
-    unpack: (revision, createRevision, version) => ({ kind: 'put', revision, createRevision, version }),
-  },
-  {
-    kind: 'delete',
-    code: 2,
-    pack: ({ deleted }) => [deleted, 0],
-    unpack: (revision, deleted) => ({ kind: 'delete', revision, deleted }),
-  },
-  {
-    kind: 'conditionFailed',
-    code: 3,
-    pack: ({ modRevision }) => [modRevision, 0],
-    unpack: (revision, modRevision) => ({ kind: 'conditionFailed', revision, modRevision }),
-  },
-  {
-    kind: 'increment',
-    code: 4,
-    isSigned: true,
-    pack: ({ value }) => [value, 0],
-    unpack: (revision, value) => ({ kind: 'increment', revision, value }),
-  },
-  {
-    kind: 'incrementRefused',
-    code: 5,
-    isSigned: true,
-    pack: ({ value, reason }) => [value, reason === 'outOfBounds' ? 1 : 0],
-    unpack: (revision, value, reason) => ({
-      kind: 'incrementRefused',
-      reason: reason === 1 ? 'outOfBounds' : 'notANumber',
-      revision,
-      value,
-    }),
-  },
-  {
-    kind: 'transaction',
-    code: 6,
-    isSigned: true,
-    pack: ({ succeeded, results }) => [succeeded ? 1 : 0, 0, ...results],
-    unpack: (revision, succeeded, _, results) => ({
-      kind: 'transaction',
-      revision,
-      succeeded: succeeded === 1,
-      results,
-    }),
-  },
-  { kind: 'leaseNotFound', code: 7, pack: () => [0, 0], unpack: (revision) => ({ kind: 'leaseNotFound', revision }) },
-  {
-    kind: 'expire',
-    code: 8,
-    pack: ({ result }) => [EXPIRE_RESULTS.indexOf(result), 0],
-    unpack: (revision, index) => ({ kind: 'expire', result: EXPIRE_RESULTS[index] ?? 'changed', revision }),
-  },
-  {
-    kind: 'transactionRefused',
-    code: 9,
-    isSigned: true,
-    pack: ({ value, reason, part }) => [value, 2 * part + (reason === 'outOfBounds' ? 1 : 0)],
-    unpack: (revision, value, both) => ({
-      kind: 'transactionRefused',
-      reason: both % 2 === 1 ? 'outOfBounds' : 'notANumber',
-      revision,
-      value,
-      part: both >>> 1,
-    }),
-  },
-  {
-    kind: 'stepRefused',
-    code: 10,
-    pack: ({ reason, compactRevision }) => [STEP_REFUSALS.indexOf(reason), compactRevision],
-    unpack: (revision, index, compactRevision) => ({
-      kind: 'stepRefused',
-      revision,
-      reason: STEP_REFUSALS[index] ?? 'keyMissing',
-      compactRevision,
-    }),
-  },
-] satisfies readonly FormOf<WriteOutcome>[];
-
-const formsByKind = new Map<string, StoredForm>(storedForms.map((form) => [form.kind, form]));
-
-/** Does not compile for an outcome without a row above. */
-export function formOfKind(kind: (typeof storedForms)[number]['kind']): StoredForm {
-  const form = formsByKind.get(kind);
-  assert(form !== undefined, 'each kind has a row');
-  return form;
-}
-
-/** Undefined for an unknown code. */
-export function formOfCode(code: number): StoredForm | undefined {
-  return storedForms.find((form) => form.code === code);
-}

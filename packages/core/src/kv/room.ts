@@ -6,7 +6,7 @@
  */
 import { byteAt, readU32 } from '../base/bytes.js';
 import { SLASH } from './claims/claim.js';
-import { FLAG_LEASE, FLAG_SESSION, FLAG_TTL, SESSION_STAMP_BYTES } from './command.js';
+import { encodedStampBytes, FLAG_LEASE, FLAG_SESSION, FLAG_TTL } from './command.js';
 import type { CommandFields } from './command-fields.js';
 import { bodyStartOf } from './owners.js';
 import { hasOperation, type Operation, storesData, type Transaction } from './transaction.js';
@@ -30,7 +30,7 @@ export function roomOfPut(command: Uint8Array): RoomNeeded {
   if (!endsAt(command, command.length, LOOK_KEY_END)) return 'room';
   const flags = byteAt(command, 1);
   if (!isPassing(flags)) return 'room';
-  const at = bodyStartOf(command) + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES) + 8;
+  const at = bodyStartOf(command) + encodedStampBytes(flags, byteAt(command, 3)) + 8;
   return at + 4 + readU32(command, at) === command.length ? 'reserve' : 'room';
 }
 

@@ -11,12 +11,13 @@
  * | 32 | [owner u64], outcomes in order of their sequences |
  *
  * An outcome: sequence u64, kind u32, number of results u32, revision u64, two fields of 8 bytes, results u64 each.
- * Only transactions have results. `storedForms` in `outcome.ts` has the kinds and their fields.
+ * Only transactions have results. `stored-forms.ts` has the kinds and their fields.
  */
 import { isSafeU64, readI64, readU32, readU64, writeI64, writeU32, writeU64 } from '../base/bytes.js';
-import { formOfCode, formOfKind, type WriteOutcome } from './outcome.js';
+import type { WriteOutcome } from './outcome.js';
 import { NO_OWNER } from './owners.js';
 import { isSideRow, SIDE_ROW_HEADER_BYTES, startSideRow } from './side-row.js';
+import { formOfCode, formOfKind } from './stored-forms.js';
 
 /** How far a sequence may be ahead of the first unacknowledged one: the number of outcomes that a session stores. */
 export const SESSION_WINDOW = 1_024;
@@ -114,7 +115,7 @@ function writeOutcome(row: Uint8Array, at: number, sequence: number, outcome: Wr
 }
 
 function readOutcome(row: Uint8Array, at: number): WriteOutcome | undefined {
-  const form = formOfCode(readU32(row, at + 8));
+  const form = formOfCode(readU32(row, at + 8), readI64(row, at + 32));
   const end = at + OUTCOME_BYTES + readU32(row, at + 12) * RESULT_BYTES;
   if (form === undefined || end > row.length || !isSafeU64(row, at + 16)) return undefined;
   const numbers: number[] = [];

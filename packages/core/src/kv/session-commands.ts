@@ -10,8 +10,9 @@ import {
 } from './command.js';
 import { decodeNumber, decodeOpenSession, decodeSessionId, decodeStartSession } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
-import { FAIR_SESSIONS_LEVEL } from './feature-level.js';
-import type { DeniedOutcome, Outcome, OverQuotaOutcome, WriteOutcome } from './outcome.js';
+import { FAIR_SESSIONS_LEVEL, ORDER_LEVEL } from './feature-level.js';
+import type { Outcome, WriteOutcome } from './outcome.js';
+import { NO_OWNER } from './owners.js';
 
 export const sessionCommands = {
   [COMMAND_OPEN_SESSION]: { level: 1, needs: 'none', decode: decodeOpenSession, run: runOpenSession },
@@ -82,37 +83,36 @@ function runExpireSessions({ state, fields }: Execution): Outcome {
   return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
 }
 
-/** How a write can end. */
-export type WriteResult = WriteOutcome | DeniedOutcome | OverQuotaOutcome;
-
 /** Runs `write`, unless the command has a stamp that its session has already answered, or refuses. */
 export function runOnce(
   execution: Execution,
-  write: (execution: Execution) => WriteResult | Task<WriteResult>,
+  write: (execution: Execution) => WriteOutcome | Task<WriteOutcome>,
 ): Outcome | Task {
-  const { flags, session, sequence, firstUnacknowledged } = execution.fields;
-  if ((flags & FLAG_SESSION) === 0) return write(execution);
+  if ((execution.fields.flags & FLAG_SESSION) === 0) return write(execution);
   if (!claimSession(execution)) return execution.denied('session');
   const { sessions, shardTimeMs, currentRevision: revision } = execution.state;
-  const verdict = sessions.begin(session, sequence, firstUnacknowledged, shardTimeMs);
+  const verdict = sessions.begin(execution.fields, shardTimeMs);
   if (verdict.kind === 'repeat') return verdict.outcome;
   if (verdict.kind === 'refuse') return { kind: 'sessionRefused', reason: verdict.reason, revision };
   const result = write(execution);
-  if (result.kind === undefined) return storeWhenDone(execution, result);
-  if (isStored(result)) sessions.end(session, sequence, result);
-  return result;
+  return result.kind === undefined ? storeWhenDone(execution, result) : store(execution, result);
 }
 
 function claimSession({ state, fields: { session, caller } }: Execution): boolean {
   return caller === undefined || state.sessions.claim(session, caller);
 }
 
-function* storeWhenDone({ state, fields }: Execution, task: Task<WriteResult>): Task {
-  const outcome = yield* task;
-  if (isStored(outcome)) state.sessions.end(fields.session, fields.sequence, outcome);
-  return outcome;
+function* storeWhenDone(execution: Execution, task: Task<WriteOutcome>): Task {
+  return store(execution, yield* task);
 }
 
-function isStored(result: WriteResult): result is WriteOutcome {
-  return result.kind !== 'denied' && result.kind !== 'overQuota';
+/**
+ * A write whose refusal is not stored holds up those that follow it, for a round trip each. But one without credentials
+ * must be able to run after its client has signed in.
+ */
+function store({ state, fields }: Execution, outcome: WriteOutcome): WriteOutcome {
+  if (outcome.kind === 'denied' && outcome.caller === NO_OWNER) return outcome;
+  if ((outcome.kind === 'denied' || outcome.kind === 'overQuota') && state.featureLevel < ORDER_LEVEL) return outcome;
+  state.sessions.end(fields.session, fields.sequence, outcome);
+  return outcome;
 }

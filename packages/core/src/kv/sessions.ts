@@ -6,6 +6,7 @@
  * client acknowledges it or the session ends. A write of a session that has ended is refused, so it never runs twice.
  */
 import { assert } from '../base/assert.js';
+import type { SessionStamp } from './command.js';
 import type { Hash64 } from './meta.js';
 import type { SessionRefusal, WriteOutcome } from './outcome.js';
 import { type CommandCaller, mayUse, NO_OWNER } from './owners.js';
@@ -167,7 +168,7 @@ export class Sessions {
   }
 
   /** Looks up a write by its stamp. Always deletes the outcomes that the client has acknowledged. */
-  begin(id: number, sequence: number, firstUnacknowledged: number, nowMs: number): WriteVerdict {
+  begin({ session: id, sequence, firstUnacknowledged, after }: SessionStamp, nowMs: number): WriteVerdict {
     const session = this.#byId.get(id);
     if (session === undefined) return { kind: 'refuse', reason: 'sessionExpired' };
     session.usedAtMs = nowMs;
@@ -178,6 +179,8 @@ export class Sessions {
     if (sequence < session.firstUnacknowledged) return { kind: 'refuse', reason: 'sequenceAcknowledged' };
     if (sequence >= session.firstUnacknowledged + SESSION_WINDOW)
       return { kind: 'refuse', reason: 'sequenceBeyondWindow' };
+    if (after !== undefined && after.length > 0 && !after.every((earlier) => hasEnded(session, earlier)))
+      return { kind: 'refuse', reason: 'earlierWriteMissing' };
     return EXECUTE;
   }
 
@@ -232,6 +235,11 @@ export class Sessions {
     while (this.#byPlace.length <= session.place) this.#byPlace.push(undefined);
     this.#byPlace[session.place] = session;
   }
+}
+
+/** Whether the write has happened, or never will. */
+function hasEnded({ firstUnacknowledged, outcomes }: Session, sequence: number): boolean {
+  return sequence < firstUnacknowledged || outcomes.has(sequence);
 }
 
 /**

@@ -38,7 +38,7 @@ import {
   INCREMENT_BYTES,
   KEY_BYTES_MAX,
   RANGE_END_BYTES_MAX,
-  SESSION_STAMP_BYTES,
+  stampBytes,
   type SessionStamp,
   startCommand,
   TTL_MS_MAX,
@@ -75,13 +75,12 @@ const ITEM_HEAD_BYTES = 24;
 
 /** Encodes the command of a transaction for which `transactionProblem` returns undefined. */
 export function encodeTransaction(transaction: Transaction, session?: SessionStamp, pool?: BytePool): Uint8Array {
-  const stampBytes = session === undefined ? 0 : SESSION_STAMP_BYTES;
   const flags =
     (session === undefined ? 0 : FLAG_SESSION) |
     (needsLevel4(transaction) ? FLAG_LEVEL_4 : 0) |
     (comparesNumbers(transaction) ? FLAG_NUMBERS : 0) |
     (hasClaim(transaction) ? FLAG_CLAIM : 0);
-  const command = startCommand(COMMAND_TRANSACTION, flags, stampBytes + treeBytes(transaction), pool);
+  const command = startCommand(COMMAND_TRANSACTION, flags, stampBytes(session) + treeBytes(transaction), pool);
   writeTree(command, writeStamp(command, session), transaction);
   return command;
 }

@@ -3,6 +3,7 @@ import type { Receiver } from '../service/answer-room.js';
 import type { GetOptions } from '../service/kv-service.js';
 import type { KeyRequest } from '../service/operations/key-operations.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
+import type { TxnRequest } from '../service/operations/transactions.js';
 import type { Owner } from '../service/owner.js';
 import type { ShardKvService } from '../service/shard-kv-service.js';
 import { memberKind } from '../shard/configuration/membership.js';
@@ -92,12 +93,15 @@ export class LocalReplicas {
   }
 }
 
-/** The budget of a get cannot travel, because several requests share it. */
+/** The budget of a get or a transaction cannot travel, because several requests share it. */
 export function budgetOf(operation: AnyOperation, request: unknown): ReadBudget | undefined {
+  if (operation.name === operations.txn.name) return (request as TxnRequest).budget;
   return operation.name === operations.get.name ? (request as KeyRequest<GetOptions>).options.budget : undefined;
 }
 
 export function withBudget(operation: AnyOperation, request: unknown, budget: ReadBudget | undefined): unknown {
+  const isBatchedTxn = operation.name === operations.txn.name && (request as TxnRequest).budget !== undefined;
+  if (isBatchedTxn) return { ...(request as TxnRequest), budget };
   if (operation.name !== operations.get.name) return request;
   const { key, options, isAfterDamage } = request as KeyRequest<GetOptions>;
   const { consistency, maxStalenessMs, revision } = options;

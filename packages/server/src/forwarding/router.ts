@@ -22,11 +22,12 @@ import { callerHasLeft, forParts, roomFor } from '../service/answer-room.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/authorizer.js';
-import type { GetResult } from '../service/kv-service.js';
+import type { GetResult, TxnResult } from '../service/kv-service.js';
 import type { Sender } from '../service/load/sender.js';
 import { type Slots, slotsFor, widthOf } from '../service/merged/cursor.js';
 import { fromAllShards, ShardHasSplit, type Shards } from '../service/merged/shards.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
+import { spend } from '../service/operations/transactions.js';
 import type { Owner } from '../service/owner.js';
 import { answerFull, failureError, isAgeUnknown } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
@@ -407,9 +408,12 @@ export class Router {
     const result = this.#holders
       .clientOf(nodeId)
       .call({ shard, operation, request: encoded, owner, timeoutMs, untilMs, route });
-    return operation.name === operations.get.name
-      ? result.then((found) => this.#got(routed, found as GetResult))
-      : result;
+    if (operation.name === operations.get.name) return result.then((found) => this.#got(routed, found as GetResult));
+    if (budget === undefined) return result;
+    return result.then((committed) => {
+      spend(budget, committed as TxnResult);
+      return committed;
+    });
   }
 
   /** A large value from another node that finds no room is dropped, and read again when there is some. */

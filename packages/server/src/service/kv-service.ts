@@ -79,6 +79,8 @@ export interface WriteSession {
   readonly sequence: number;
   /** The caller knows the results of all lower sequences. */
   readonly firstUnacknowledged: number;
+  /** Up to 16 lower sequences. The write fails with SEQUENCE_REFUSED until each has a result or is acknowledged. */
+  readonly after?: readonly number[] | undefined;
 }
 
 /** At most one of the two conditions; the write is unconditional without one. */
@@ -145,8 +147,8 @@ export interface TxnBranchResult {
 }
 
 export type TxnOperationResult =
-  /** `isMore`: keys are missing because of the limit or the size of the response. */
-  | { readonly kind: 'get'; readonly rows: readonly KeyValue[]; readonly isMore: boolean }
+  /** `isMore`: keys are missing because of the limit or the size of the response. `ttlMs`: of a single key that has one. */
+  | { readonly kind: 'get'; readonly rows: readonly KeyValue[]; readonly isMore: boolean; readonly ttlMs?: number }
   | { readonly kind: 'put'; readonly createRevision: number; readonly version: number }
   | { readonly kind: 'delete'; readonly deleted: number }
   | { readonly kind: 'increment'; readonly value: number }
@@ -266,6 +268,8 @@ export interface SessionInfo {
   readonly idleMs: number;
   /** The history that it belongs to. 0 if that has no id yet. */
   readonly historyId?: number;
+  /** That of its shard. */
+  readonly featureLevel?: number;
 }
 
 /** Options of `node.kv.list`. */

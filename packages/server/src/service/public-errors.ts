@@ -264,6 +264,13 @@ export function answerFull(): KvorumError {
   return new KvorumError('TOO_MANY_REQUESTS', message, { field: 'operations' });
 }
 
+/** The same for the reads of a transaction, which has happened. */
+export const txnAnswerFull = new KvorumError(
+  'TOO_MANY_REQUESTS',
+  'the transaction was committed, but the answer of the batch is full: to get its result, send it again alone, with the same session and sequence',
+  { field: 'operations', mayHaveHappened: true },
+);
+
 export function isAnswerFull(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS' && error.details.field === 'operations';
 }
@@ -302,6 +309,13 @@ function sequenceReused(first: string, kind: string): KvorumError {
   return notWritten('SEQUENCE_REFUSED', message, { field: 'sequence', allowed: 'a new sequence for each write' });
 }
 
+/** Made once, because one lost write refuses all that follow it. */
+const earlierWriteMissing = notWritten(
+  'SEQUENCE_REFUSED',
+  'the write was not executed: an earlier write that it follows has no result yet. Send that one, and then this one again',
+  { field: 'after' },
+);
+
 /** A refused session, or a refused write in one. This request was not executed; an earlier copy of it may have been. */
 function sessionError(reason: SessionRefusal): KvorumError {
   switch (reason) {
@@ -321,6 +335,8 @@ function sessionError(reason: SessionRefusal): KvorumError {
         'the write was not executed: its sequence number belongs to an earlier, finished write of this session. Give each write a higher number',
         { field: 'sequence', allowed: 'a new sequence for each write' },
       );
+    case 'earlierWriteMissing':
+      return earlierWriteMissing;
     case 'sequenceBeyondWindow':
       return notWritten(
         'SEQUENCE_REFUSED',

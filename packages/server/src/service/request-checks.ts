@@ -3,7 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
-import { keyBytesMax, type KvorumError } from '@kvorum/protocol';
+import { earlierWritesMax, keyBytesMax, type KvorumError } from '@kvorum/protocol';
 import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
@@ -66,7 +66,8 @@ const watchNames = [
   'connection',
   'timeoutMs',
 ];
-const sessionNames = ['id', 'sequence', 'firstUnacknowledged'];
+const sessionNames = ['id', 'sequence', 'firstUnacknowledged', 'after'];
+const AFTER_ALLOWED = `up to ${earlierWritesMax} sequences, each 1 to ${SESSION_WINDOW - 1} below that of this write`;
 const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly', 'reverse', 'cursor', 'lifetimes'];
 
 /** Bytes of 1 to `keyBytesMax`. */
@@ -270,10 +271,14 @@ function checkTotalBytes(bytes: number, what: 'batch' | 'transaction', limits: R
 
 function checkSession(session: WriteSession): void {
   checkNames(session, sessionNames);
-  const { id, sequence, firstUnacknowledged } = session;
+  const { id, sequence, firstUnacknowledged, after } = session;
   checkRevision(id, 'session.id');
   checkRevision(sequence, 'session.sequence');
   checkRevision(firstUnacknowledged, 'session.firstUnacknowledged');
+  const isEarlier = (each: number): boolean =>
+    Number.isInteger(each) && each > Math.max(0, sequence - SESSION_WINDOW) && each < sequence;
+  if (after !== undefined && !(Array.isArray(after) && after.length <= earlierWritesMax && after.every(isEarlier)))
+    throw refused('session.after', 'the list of earlier writes is invalid', AFTER_ALLOWED);
   const ahead = sequence - firstUnacknowledged;
   if (ahead >= 0 && ahead < SESSION_WINDOW) return;
   const allowed = `${firstUnacknowledged} (firstUnacknowledged) to ${firstUnacknowledged + SESSION_WINDOW - 1}`;

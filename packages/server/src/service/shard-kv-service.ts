@@ -5,7 +5,7 @@
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import type { SessionStamp } from '@kvorum/core/kv/command.js';
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MIN, NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -118,12 +118,21 @@ export class ShardKvService {
   }
 
   /**
-   * False only if the cluster has settled on a level without comparisons of numbers. A new cluster or shard is about to
-   * reach its level, and `propose` waits for that: comparing bytes meanwhile would give wrong answers.
+   * False only if the cluster has settled on a lower level. A new cluster or shard is about to reach its level, and
+   * `propose` waits for that: acting like an older cluster meanwhile would give wrong answers.
    */
-  get expectsNumbers(): boolean {
+  expectsLevel(wanted: number): boolean {
     const level = this.#options.clusterLevel?.() ?? 0;
-    return level < BASE_LEVEL || Math.max(level, this.reader.machine().featureLevel) >= NUMBERS_LEVEL;
+    return level < BASE_LEVEL || Math.max(level, this.reader.machine().featureLevel) >= wanted;
+  }
+
+  /** The shard's level. Waits a moment if it is about to reach `wanted`. */
+  async settledLevel(wanted: number): Promise<number> {
+    const level = (): number => this.reader.machine(true).featureLevel;
+    const isSettled = (): boolean =>
+      typeof this.shard.machine() === 'string' || level() >= wanted || !this.expectsLevel(wanted);
+    await waitUntil(this.clock, this.clock.nowMs() + LEVEL_MS_MAX, isSettled, LEVEL_POLL_MS);
+    return level();
   }
 
   /** Counts a read of one key, if this is a cache. */
@@ -267,5 +276,6 @@ export class ShardKvService {
 /** The session of a write, in the form that command encoders take. */
 export function stampOf(session: WriteSession | undefined): SessionStamp | undefined {
   if (session === undefined) return undefined;
-  return { session: session.id, sequence: session.sequence, firstUnacknowledged: session.firstUnacknowledged };
+  const { id, sequence, firstUnacknowledged, after } = session;
+  return { session: id, sequence, firstUnacknowledged, after };
 }

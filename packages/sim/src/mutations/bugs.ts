@@ -368,15 +368,13 @@ export const bugs = {
     changes: [
       {
         file: 'client/src/kv/txn.ts',
-        find: 'const encode = (keyspace, session) => request.encode({ txn: guarded(txn, guards), keyspace, ...session });',
+        find: 'const answer = await sendTxn(this.#deps, guarded(txn, guards), options, level);',
         replace: `
           if (planted && guards.length > 0) {
             const nothing = guarded({ compares: [], success: [], failure: [] }, guards);
-            const look = (keyspace, session) => request.encode({ txn: nothing, keyspace, ...session });
-            ofGuarded(response.decode(await singleCall(this.#deps, { path, lane: Lane.singleWrite, encode: look }, options)), guards);
+            ofGuarded(await sendTxn(this.#deps, nothing, options), guards);
           }
-          const encode = (keyspace, session) =>
-            request.encode({ txn: planted ? txn : guarded(txn, guards), keyspace, ...session });`,
+          const answer = await sendTxn(this.#deps, planted ? txn : guarded(txn, guards), options, level);`,
       },
       {
         file: 'client/src/kv/txn.ts',

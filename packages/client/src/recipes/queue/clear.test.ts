@@ -1,6 +1,7 @@
 /** `clear` and `runNow`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { KvView } from '../../kv-view.js';
 import { numbers, setUp } from '../../testing/queue-workers.js';
 import { memoryNode } from '../../testing/suite-node.js';
 import { tappedClient } from '../../testing/tapped-client.js';
@@ -61,7 +62,7 @@ test('clear ends while producers add more than it can list', async (t) => {
   await queue.addMany(numbers(250));
   const list = kv.list.bind(kv);
   let pages = 0;
-  t.mock.method(kv, 'list', (options: Parameters<typeof list>[0]) => {
+  t.mock.method(KvView.prototype, 'list', (options: Parameters<typeof list>[0]) => {
     const rows = list(options);
     if (options?.limit !== 250) return rows;
     assert.ok((pages += 1) <= 3, 'it follows the producers');

@@ -1,6 +1,7 @@
 /** What progress costs its worker and its readers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { KvView } from '../../kv-view.js';
 import { next, start } from '../../testing/queue-rig.js';
 import { numbers } from '../../testing/queue-workers.js';
 import { memoryNode } from '../../testing/suite-node.js';
@@ -76,7 +77,7 @@ test('who follows the progress reads the value of the job once', async (t) => {
 test('return(), throw() and the signal end a waiting iterator and its watches', async (t) => {
   const { kv, queue } = await start(t);
   const id = await queue.add(1);
-  const { mock } = t.mock.method(kv, 'watch');
+  const { mock } = t.mock.method(KvView.prototype, 'watch');
   const stop = new AbortController();
   const followers = numbers(3).map(() => queue.progress(id, { signal: stop.signal }));
   const ends = Promise.all(

@@ -6,6 +6,7 @@ import { type GetRequest, readGetRequest, writeGetRequest, type GetResponse, rea
 import { type KeepAliveLeaseRequest, readKeepAliveLeaseRequest, writeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, readKeepAliveLeaseResponse, writeKeepAliveLeaseResponse } from './lease.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
 import { type SetRequest, readSetRequest, writeSetRequest, type DeleteRequest, readDeleteRequest, writeDeleteRequest, type IncrementRequest, readIncrementRequest, writeIncrementRequest, type ExpireRequest, readExpireRequest, writeExpireRequest, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse, type ExpireResponse, readExpireResponse, writeExpireResponse } from './write.js';
+import { type TxnRequest, readTxnRequest, writeTxnRequest, type TxnResponse, readTxnResponse, writeTxnResponse } from './txn.js';
 
 export interface BatchRequest {
   /** 1 to 1,000 operations. */
@@ -48,6 +49,11 @@ export interface BatchOperation {
   readonly increment: IncrementRequest | undefined;
   readonly keepAliveLease: KeepAliveLeaseRequest | undefined;
   readonly expire: ExpireRequest | undefined;
+  /**
+   * From feature level 8. If the answer has no room for its reads, it has been carried out, but fails with
+   * `TOO_MANY_REQUESTS` and the field `operations`. To get its result, send it again alone, with the same sequence.
+   */
+  readonly txn: TxnRequest | undefined;
 }
 
 const emptyBatchOperation: BatchOperation = {
@@ -57,6 +63,7 @@ const emptyBatchOperation: BatchOperation = {
   increment: undefined,
   keepAliveLease: undefined,
   expire: undefined,
+  txn: undefined,
 };
 
 export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array {
@@ -65,6 +72,7 @@ export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array 
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchOperation(writer: ProtoWriter, message: Init<BatchOperation>): void {
+  if (message.txn) writer.message(58, message.txn, writeTxnRequest);
   if (message.expire) writer.message(50, message.expire, writeExpireRequest);
   if (message.keepAliveLease) writer.message(42, message.keepAliveLease, writeKeepAliveLeaseRequest);
   if (message.increment) writer.message(34, message.increment, writeIncrementRequest);
@@ -84,19 +92,21 @@ export function readBatchOperation(reader: ProtoReader, base: BatchOperation = e
   let increment: IncrementRequest | undefined = base.increment;
   let keepAliveLease: KeepAliveLeaseRequest | undefined = base.keepAliveLease;
   let expire: ExpireRequest | undefined = base.expire;
+  let txn: TxnRequest | undefined = base.txn;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; break;
-      case 50: expire = reader.message(readExpireRequest, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; txn = undefined; break;
+      case 50: expire = reader.message(readExpireRequest, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; txn = undefined; break;
+      case 58: txn = reader.message(readTxnRequest, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, increment, keepAliveLease, expire };
+  return { get, set, delete: delete_, increment, keepAliveLease, expire, txn };
 }
 
 export interface BatchResponse {
@@ -203,6 +213,7 @@ export interface BatchResult {
   readonly increment: IncrementResponse | undefined;
   readonly keepAliveLease: KeepAliveLeaseResponse | undefined;
   readonly expire: ExpireResponse | undefined;
+  readonly txn: TxnResponse | undefined;
 }
 
 const emptyBatchResult: BatchResult = {
@@ -215,6 +226,7 @@ const emptyBatchResult: BatchResult = {
   increment: undefined,
   keepAliveLease: undefined,
   expire: undefined,
+  txn: undefined,
 };
 
 export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
@@ -223,6 +235,7 @@ export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchResult(writer: ProtoWriter, message: Init<BatchResult>): void {
+  if (message.txn) writer.message(82, message.txn, writeTxnResponse);
   if (message.expire) writer.message(74, message.expire, writeExpireResponse);
   if (message.keepAliveLease) writer.message(66, message.keepAliveLease, writeKeepAliveLeaseResponse);
   if (message.increment) writer.message(58, message.increment, writeIncrementResponse);
@@ -248,20 +261,22 @@ export function readBatchResult(reader: ProtoReader, base: BatchResult = emptyBa
   let increment: IncrementResponse | undefined = base.increment;
   let keepAliveLease: KeepAliveLeaseResponse | undefined = base.keepAliveLease;
   let expire: ExpireResponse | undefined = base.expire;
+  let txn: TxnResponse | undefined = base.txn;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 8: code = reader.uint32(); break;
       case 18: message = reader.string(); break;
       case 26: error = reader.message(readErrorDetail, error); break;
-      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; break;
-      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; break;
-      case 74: expire = reader.message(readExpireResponse, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
+      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; txn = undefined; break;
+      case 74: expire = reader.message(readExpireResponse, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; txn = undefined; break;
+      case 82: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease, expire };
+  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease, expire, txn };
 }

@@ -68,6 +68,8 @@ export interface OpenSessionResponse {
   readonly window: number;
   /** The history that the session belongs to, as in GetServers. 0 if it has no id yet. */
   readonly historyId: number;
+  /** The feature level of its shard. 0 from a node of 0.6.0. */
+  readonly featureLevel: number;
 }
 
 const emptyOpenSessionResponse: OpenSessionResponse = {
@@ -75,6 +77,7 @@ const emptyOpenSessionResponse: OpenSessionResponse = {
   idleMs: 0,
   window: 0,
   historyId: 0,
+  featureLevel: 0,
 };
 
 export function encodeOpenSessionResponse(message: Init<OpenSessionResponse>): Uint8Array {
@@ -83,6 +86,7 @@ export function encodeOpenSessionResponse(message: Init<OpenSessionResponse>): U
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeOpenSessionResponse(writer: ProtoWriter, message: Init<OpenSessionResponse>): void {
+  if (message.featureLevel) writer.uint32(40, message.featureLevel);
   if (message.historyId) writer.uint64Number(32, message.historyId);
   if (message.window) writer.uint32(24, message.window);
   if (message.idleMs) writer.uint64Number(16, message.idleMs);
@@ -98,6 +102,7 @@ export function readOpenSessionResponse(reader: ProtoReader, base: OpenSessionRe
   let idleMs = base.idleMs;
   let window = base.window;
   let historyId = base.historyId;
+  let featureLevel = base.featureLevel;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -105,10 +110,11 @@ export function readOpenSessionResponse(reader: ProtoReader, base: OpenSessionRe
       case 16: idleMs = reader.uint64Number(); break;
       case 24: window = reader.uint32(); break;
       case 32: historyId = reader.uint64Number(); break;
+      case 40: featureLevel = reader.uint32(); break;
       default: reader.skip(tag);
     }
   }
-  return { session, idleMs, window, historyId };
+  return { session, idleMs, window, historyId, featureLevel };
 }
 
 export interface KeepAliveSessionRequest {

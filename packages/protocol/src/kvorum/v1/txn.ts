@@ -23,6 +23,8 @@ export interface TxnRequest {
   /** The lowest sequence without a known result. The server deletes the results below it. */
   readonly firstUnacknowledged: number;
   readonly txn: Txn | undefined;
+  /** The sequences of earlier writes that must go first, as in write.proto. */
+  readonly after: readonly number[];
 }
 
 const emptyTxnRequest: TxnRequest = {
@@ -31,6 +33,7 @@ const emptyTxnRequest: TxnRequest = {
   sequence: 0,
   firstUnacknowledged: 0,
   txn: undefined,
+  after: [],
 };
 
 export function encodeTxnRequest(message: Init<TxnRequest>): Uint8Array {
@@ -39,6 +42,7 @@ export function encodeTxnRequest(message: Init<TxnRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnRequest(writer: ProtoWriter, message: Init<TxnRequest>): void {
+  if (message.after) writer.packed(146, message.after);
   if (message.txn) writer.message(82, message.txn, writeTxn);
   if (message.firstUnacknowledged) writer.uint64Number(72, message.firstUnacknowledged);
   if (message.sequence) writer.uint64Number(64, message.sequence);
@@ -56,6 +60,7 @@ export function readTxnRequest(reader: ProtoReader, base: TxnRequest = emptyTxnR
   let sequence = base.sequence;
   let firstUnacknowledged = base.firstUnacknowledged;
   let txn: Txn | undefined = base.txn;
+  const after: number[] = base === emptyTxnRequest ? [] : (base.after as number[]);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -64,10 +69,19 @@ export function readTxnRequest(reader: ProtoReader, base: TxnRequest = emptyTxnR
       case 64: sequence = reader.uint64Number(); break;
       case 72: firstUnacknowledged = reader.uint64Number(); break;
       case 82: txn = reader.message(readTxn, txn); break;
+      case 144: after.push(reader.item().uint64Number()); break;
+      case 146: for (const outer = reader.open(); ; ) {
+        if (reader.at >= reader.end) {
+          reader.close(outer);
+          break;
+        }
+        after.push(reader.item().uint64Number());
+      }
+      break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, session, sequence, firstUnacknowledged, txn };
+  return { keyspace, session, sequence, firstUnacknowledged, txn, after };
 }
 
 export interface Txn {

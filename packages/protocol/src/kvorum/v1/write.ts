@@ -25,6 +25,8 @@ export interface SetRequest {
   readonly keepTtl: boolean;
   /** The key is deleted with this lease; 0 means none. NOT_FOUND if it has ended. Can't be combined with `ttl_ms`. */
   readonly lease: bigint;
+  /** The sequences of earlier writes that must go first. */
+  readonly after: readonly number[];
 }
 
 const emptySetRequest: SetRequest = {
@@ -39,6 +41,7 @@ const emptySetRequest: SetRequest = {
   ttlMs: 0,
   keepTtl: false,
   lease: 0n,
+  after: [],
 };
 
 export function encodeSetRequest(message: Init<SetRequest>): Uint8Array {
@@ -47,6 +50,7 @@ export function encodeSetRequest(message: Init<SetRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeSetRequest(writer: ProtoWriter, message: Init<SetRequest>): void {
+  if (message.after) writer.packed(146, message.after);
   if (message.lease) writer.uint64(112, message.lease);
   if (message.keepTtl) writer.bool(104, message.keepTtl);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
@@ -76,6 +80,7 @@ export function readSetRequest(reader: ProtoReader, base: SetRequest = emptySetR
   let ttlMs = base.ttlMs;
   let keepTtl = base.keepTtl;
   let lease = base.lease;
+  const after: number[] = base === emptySetRequest ? [] : (base.after as number[]);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -90,10 +95,19 @@ export function readSetRequest(reader: ProtoReader, base: SetRequest = emptySetR
       case 96: ttlMs = reader.uint64Number(); break;
       case 104: keepTtl = reader.bool(); break;
       case 112: lease = reader.uint64(); break;
+      case 144: after.push(reader.item().uint64Number()); break;
+      case 146: for (const outer = reader.open(); ; ) {
+        if (reader.at >= reader.end) {
+          reader.close(outer);
+          break;
+        }
+        after.push(reader.item().uint64Number());
+      }
+      break;
       default: reader.skip(tag);
     }
   }
-  return { key, value, keyspace, ifModRevision, ifAbsent, session, sequence, firstUnacknowledged, ttlMs, keepTtl, lease };
+  return { key, value, keyspace, ifModRevision, ifAbsent, session, sequence, firstUnacknowledged, ttlMs, keepTtl, lease, after };
 }
 
 export interface SetResponse {
@@ -166,6 +180,8 @@ export interface DeleteRequest {
   readonly sequence: number;
   /** The lowest sequence without a known result. The server deletes the results below it. */
   readonly firstUnacknowledged: number;
+  /** The sequences of earlier writes that must go first. */
+  readonly after: readonly number[];
 }
 
 const emptyDeleteRequest: DeleteRequest = {
@@ -176,6 +192,7 @@ const emptyDeleteRequest: DeleteRequest = {
   session: 0,
   sequence: 0,
   firstUnacknowledged: 0,
+  after: [],
 };
 
 export function encodeDeleteRequest(message: Init<DeleteRequest>): Uint8Array {
@@ -184,6 +201,7 @@ export function encodeDeleteRequest(message: Init<DeleteRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeDeleteRequest(writer: ProtoWriter, message: Init<DeleteRequest>): void {
+  if (message.after) writer.packed(146, message.after);
   if (message.firstUnacknowledged) writer.uint64Number(72, message.firstUnacknowledged);
   if (message.sequence) writer.uint64Number(64, message.sequence);
   if (message.session) writer.uint64Number(56, message.session);
@@ -205,6 +223,7 @@ export function readDeleteRequest(reader: ProtoReader, base: DeleteRequest = emp
   let session = base.session;
   let sequence = base.sequence;
   let firstUnacknowledged = base.firstUnacknowledged;
+  const after: number[] = base === emptyDeleteRequest ? [] : (base.after as number[]);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -215,10 +234,19 @@ export function readDeleteRequest(reader: ProtoReader, base: DeleteRequest = emp
       case 56: session = reader.uint64Number(); break;
       case 64: sequence = reader.uint64Number(); break;
       case 72: firstUnacknowledged = reader.uint64Number(); break;
+      case 144: after.push(reader.item().uint64Number()); break;
+      case 146: for (const outer = reader.open(); ; ) {
+        if (reader.at >= reader.end) {
+          reader.close(outer);
+          break;
+        }
+        after.push(reader.item().uint64Number());
+      }
+      break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace, ifModRevision, ifAbsent, session, sequence, firstUnacknowledged };
+  return { key, keyspace, ifModRevision, ifAbsent, session, sequence, firstUnacknowledged, after };
 }
 
 export interface DeleteResponse {
@@ -288,6 +316,8 @@ export interface IncrementRequest {
   readonly ttlMs: number;
   readonly min: number | undefined;
   readonly max: number | undefined;
+  /** The sequences of earlier writes that must go first. */
+  readonly after: readonly number[];
 }
 
 const emptyIncrementRequest: IncrementRequest = {
@@ -300,6 +330,7 @@ const emptyIncrementRequest: IncrementRequest = {
   ttlMs: 0,
   min: undefined,
   max: undefined,
+  after: [],
 };
 
 export function encodeIncrementRequest(message: Init<IncrementRequest>): Uint8Array {
@@ -308,6 +339,7 @@ export function encodeIncrementRequest(message: Init<IncrementRequest>): Uint8Ar
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeIncrementRequest(writer: ProtoWriter, message: Init<IncrementRequest>): void {
+  if (message.after) writer.packed(146, message.after);
   if (message.max !== undefined) writer.int64Number(128, message.max);
   if (message.min !== undefined) writer.int64Number(120, message.min);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
@@ -333,6 +365,7 @@ export function readIncrementRequest(reader: ProtoReader, base: IncrementRequest
   let ttlMs = base.ttlMs;
   let min: number | undefined = base.min;
   let max: number | undefined = base.max;
+  const after: number[] = base === emptyIncrementRequest ? [] : (base.after as number[]);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -345,10 +378,19 @@ export function readIncrementRequest(reader: ProtoReader, base: IncrementRequest
       case 96: ttlMs = reader.uint64Number(); break;
       case 120: min = reader.int64Number(); break;
       case 128: max = reader.int64Number(); break;
+      case 144: after.push(reader.item().uint64Number()); break;
+      case 146: for (const outer = reader.open(); ; ) {
+        if (reader.at >= reader.end) {
+          reader.close(outer);
+          break;
+        }
+        after.push(reader.item().uint64Number());
+      }
+      break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace, session, sequence, firstUnacknowledged, by, ttlMs, min, max };
+  return { key, keyspace, session, sequence, firstUnacknowledged, by, ttlMs, min, max, after };
 }
 
 /**
@@ -467,6 +509,8 @@ export interface ExpireRequest {
   readonly ttlMs: number;
   /** The key no longer expires. */
   readonly never: boolean;
+  /** The sequences of earlier writes that must go first. */
+  readonly after: readonly number[];
 }
 
 const emptyExpireRequest: ExpireRequest = {
@@ -477,6 +521,7 @@ const emptyExpireRequest: ExpireRequest = {
   firstUnacknowledged: 0,
   ttlMs: 0,
   never: false,
+  after: [],
 };
 
 export function encodeExpireRequest(message: Init<ExpireRequest>): Uint8Array {
@@ -485,6 +530,7 @@ export function encodeExpireRequest(message: Init<ExpireRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeExpireRequest(writer: ProtoWriter, message: Init<ExpireRequest>): void {
+  if (message.after) writer.packed(146, message.after);
   if (message.never) writer.bool(136, message.never);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
   if (message.firstUnacknowledged) writer.uint64Number(72, message.firstUnacknowledged);
@@ -506,6 +552,7 @@ export function readExpireRequest(reader: ProtoReader, base: ExpireRequest = emp
   let firstUnacknowledged = base.firstUnacknowledged;
   let ttlMs = base.ttlMs;
   let never = base.never;
+  const after: number[] = base === emptyExpireRequest ? [] : (base.after as number[]);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -516,10 +563,19 @@ export function readExpireRequest(reader: ProtoReader, base: ExpireRequest = emp
       case 72: firstUnacknowledged = reader.uint64Number(); break;
       case 96: ttlMs = reader.uint64Number(); break;
       case 136: never = reader.bool(); break;
+      case 144: after.push(reader.item().uint64Number()); break;
+      case 146: for (const outer = reader.open(); ; ) {
+        if (reader.at >= reader.end) {
+          reader.close(outer);
+          break;
+        }
+        after.push(reader.item().uint64Number());
+      }
+      break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace, session, sequence, firstUnacknowledged, ttlMs, never };
+  return { key, keyspace, session, sequence, firstUnacknowledged, ttlMs, never, after };
 }
 
 export interface ExpireResponse {

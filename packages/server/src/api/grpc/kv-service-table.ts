@@ -46,8 +46,8 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
     access: 'user',
     isGated: true,
     answer: async (request, call) => {
-      const { id, idleMs, historyId } = await call.execute(operations.openSession, request.keyspace, placeOf(request));
-      return { session: id, idleMs, window: SESSION_WINDOW, historyId };
+      const { id, ...opened } = await call.execute(operations.openSession, request.keyspace, placeOf(request));
+      return { session: id, window: SESSION_WINDOW, ...opened };
     },
   },
   keepAliveSession: {
@@ -171,10 +171,11 @@ function startItem(item: BatchOperation, call: MethodCall, budget: GetOptions['b
   if (item.get !== undefined) return getKey(item.get, call, budget).map((get) => ({ get }));
   if (item.delete !== undefined) return deleteKey(item.delete, call).then((deleted) => ({ delete: deleted }));
   if (item.increment !== undefined) return incrementKey(item.increment, call).then((increment) => ({ increment }));
+  if (item.txn !== undefined) return runTxn(item.txn, call, budget).then((txn) => ({ txn }));
   if (item.expire !== undefined) return expireKey(item.expire, call).then((expire) => ({ expire }));
   if (item.keepAliveLease !== undefined)
     return keepLease(item.keepAliveLease, call).then((keepAliveLease) => ({ keepAliveLease }));
-  throw refused('operation', 'empty operation', 'one of get, set, delete, increment, expire and keep_alive_lease');
+  throw refused('operation', 'empty operation', 'one of get, set, delete, increment, expire, txn and keep_alive_lease');
 }
 
 function failedResult(error: KvorumError): Init<BatchResult> {

@@ -9,7 +9,7 @@ import { conflict, refused, refusedWith } from '../../service/refused.js';
 
 type ReadFields = Pick<GetRequest, 'consistency' | 'maxStalenessMs' | 'revision'>;
 type LifetimeFields = Pick<SetRequest, 'ttlMs' | 'keepTtl' | 'lease'>;
-type SessionFields = Pick<SetRequest, 'session' | 'sequence' | 'firstUnacknowledged'>;
+type SessionFields = Pick<SetRequest, 'session' | 'sequence' | 'firstUnacknowledged' | 'after'>;
 type WriteFields = Pick<SetRequest, 'ifModRevision' | 'ifAbsent'> & SessionFields;
 
 const consistencies: Readonly<Record<number, ReadOptions['consistency']>> = {
@@ -56,13 +56,13 @@ export function lifetimeOf({ ttlMs, keepTtl, lease }: LifetimeFields): Pick<PutO
   return { ttlMs: keepTtl ? 'keep' : ownMs, lease: lease === 0n ? undefined : lease };
 }
 
-export function sessionOf({ session, sequence, firstUnacknowledged }: SessionFields): WriteSession | undefined {
-  if (session !== 0) return { id: session, sequence, firstUnacknowledged };
-  if (sequence === 0 && firstUnacknowledged === 0) return undefined;
+export function sessionOf({ session, sequence, firstUnacknowledged, after }: SessionFields): WriteSession | undefined {
+  if (session !== 0) return { id: session, sequence, firstUnacknowledged, after: after.length > 0 ? after : undefined };
+  if (sequence === 0 && firstUnacknowledged === 0 && after.length === 0) return undefined;
   const allowed = 'session with sequence and first_unacknowledged, or none of them';
   throw refusedWith(
     'session',
-    'sequence and first_unacknowledged need a session: set the id from OpenSession, or omit them',
+    'sequence, first_unacknowledged and after need a session: set the id from OpenSession, or omit them',
     allowed,
   );
 }
@@ -72,5 +72,6 @@ export function keyspaceOf(request: unknown): string {
   const { keyspace, operations } = request as { readonly keyspace?: string } & Partial<BatchRequest>;
   const item = operations?.[0];
   if (item === undefined) return keyspace ?? '';
-  return (item.set ?? item.get ?? item.delete ?? item.increment ?? item.expire ?? item.keepAliveLease)?.keyspace ?? '';
+  const first = item.set ?? item.get ?? item.delete ?? item.increment ?? item.txn ?? item.expire ?? item.keepAliveLease;
+  return first?.keyspace ?? '';
 }

@@ -11,7 +11,14 @@ import type {
   TxnResponse,
   TxnResult as TxnResultMessage,
 } from '@kvorum/protocol/kvorum/v1/txn.js';
-import type { Txn, TxnBranchResult, TxnCompare, TxnOperation, TxnOperationResult } from '../../service/kv-service.js';
+import type {
+  GetOptions,
+  Txn,
+  TxnBranchResult,
+  TxnCompare,
+  TxnOperation,
+  TxnOperationResult,
+} from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
@@ -20,8 +27,12 @@ import { rowResponse } from './list.js';
 import type { MethodCall } from './method-row.js';
 import { lifetimeOf, sessionOf } from './requests.js';
 
-export async function runTxn(request: TxnRequest, call: Pick<MethodCall, 'execute'>): Promise<Init<TxnResponse>> {
-  const converted = { txn: txnOf(request.txn), options: { session: sessionOf(request) } };
+export async function runTxn(
+  request: TxnRequest,
+  call: Pick<MethodCall, 'execute'>,
+  budget?: GetOptions['budget'],
+): Promise<Init<TxnResponse>> {
+  const converted = { txn: txnOf(request.txn), options: { session: sessionOf(request) }, budget };
   const result = await call.execute(operations.txn, request.keyspace, converted);
   return txnResponse(result, result.revision, result.isCompacted);
 }
@@ -123,8 +134,11 @@ function txnResponse(branch: TxnBranchResult, revision: number, readsCompacted: 
 
 function resultResponse(result: TxnOperationResult, revision: number): Init<TxnResultMessage> {
   switch (result.kind) {
-    case 'get':
-      return { get: { keys: result.rows.map((row) => rowResponse(row, revision, false)), more: result.isMore } };
+    case 'get': {
+      const { rows, isMore, ttlMs } = result;
+      const keys = rows.map((row) => rowResponse(row, revision, false));
+      return { get: { keys: ttlMs === undefined ? keys : keys.map((row) => ({ ...row, ttlMs })), more: isMore } };
+    }
     case 'put':
       return { set: { ok: true, revision, createRevision: result.createRevision, version: result.version } };
     case 'delete':

@@ -28,7 +28,6 @@ import type { RouteDeps } from './route.js';
 
 /** A `ClientError` has neither all details of the node's error, nor that error as its cause. */
 const originals = new WeakMap<ClientError, KvorumError>();
-const noSession = { session: 0, sequence: 0, firstUnacknowledged: 0 };
 /** Counting reads a key for each active job, and thousands at once would block the node. */
 const GETS_AT_ONCE = 256;
 
@@ -135,17 +134,17 @@ function txnDeps(
 ): VerbDeps {
   const { request, response } = kvMethods.txn;
   const submit: VerbDeps['dispatcher']['submit'] = (call) => {
-    assert(call.kind === 'single', 'a transaction is a call of its own');
-    runTxn(request.decode(call.encode('', noSession)), {
+    assert(call.kind === 'write', 'only transactions come here');
+    runTxn(request.decode(call.method.request.encode(call.request)), {
       execute: (operation, _keyspace, txn) => execute(operation, txn, call.timeoutMs || undefined),
-    }).then((answer) => call.resolve(response.encode(answer)), call.reject);
+    }).then((answer) => call.resolve(response.decode(response.encode(answer))), call.reject);
   };
   const closer = new Closer({});
   return {
     ...ofKeyspace,
     dispatcher: { submit },
     clock: exchange.clock,
-    untilKnown: () => undefined,
+    isOrdered: false,
     timeoutMs: 0,
     strictJson: false,
     closer,

@@ -5,6 +5,7 @@ import {
   encodeKeepSession,
   encodeStartSession,
 } from '@kvorum/core/kv/command.js';
+import { ORDER_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { slotCount } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
@@ -43,7 +44,9 @@ export const sessionOperations = {
           : encodeJoinSession(id, SESSIONS_MAX);
       const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
-      return { id: outcome.session, idleMs: SESSION_IDLE_MS, historyId: service.reader.machine(true).historyId };
+      const featureLevel = await service.settledLevel(ORDER_LEVEL);
+      const { historyId } = service.reader.machine(true);
+      return { id: outcome.session, idleMs: SESSION_IDLE_MS, historyId, featureLevel };
     },
   }),
 

@@ -1,5 +1,6 @@
 /** The operation `txn`: proposes a transaction, and completes its result with reads of the state. */
 import { CompactedError } from '@kvorum/core/kv/errors.js';
+import { NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -9,9 +10,17 @@ import { checkMayWait, type Receiver, roomFor } from '../answer-room.js';
 import { claimedKeys, rangesOfClaim } from './claims.js';
 import { withoutHistory } from './key-operations.js';
 import { checkNumbers, prefersNumber, withNumbers } from './number-compares.js';
-import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
+import type {
+  GetOptions,
+  Txn,
+  TxnBranchResult,
+  TxnOperation,
+  TxnOperationResult,
+  TxnResult,
+  WriteOptions,
+} from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange } from '../operation.js';
-import { notWritten, outcomeError, readsFailed, transactionRefused } from '../public-errors.js';
+import { notWritten, outcomeError, readsFailed, transactionRefused, txnAnswerFull } from '../public-errors.js';
 import { checkTxn } from '../request-checks.js';
 import { stampOf } from '../shard-kv-service.js';
 import { copyRow, type ShardReader } from '../shard-reader.js';
@@ -21,7 +30,12 @@ import type { WholeTxn } from './whole-txn.js';
 const ROWS_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
 
-export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<WriteOptions, 'session'> }, TxnResult>({
+export interface TxnRequest extends Pick<GetOptions, 'budget'> {
+  readonly txn: Txn;
+  readonly options: Pick<WriteOptions, 'session'>;
+}
+
+export const txn = defineOperation<TxnRequest, TxnResult>({
   name: 'txn',
   access: 'write',
   needs: 'keys',
@@ -38,8 +52,8 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
     checkTxn(txn, options, limits);
     checkNumbers(txn, limits);
   },
-  async run(service, { txn: given, options }, timeoutMs, owner, receiver) {
-    const txn = hasCompare(given, prefersNumber) && service.expectsNumbers ? withNumbers(given) : given;
+  async run(service, { txn: given, options, budget }, timeoutMs, owner, receiver) {
+    const txn = hasCompare(given, prefersNumber) && service.expectsLevel(NUMBERS_LEVEL) ? withNumbers(given) : given;
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);
     checkMayWait(receiver, txn);
@@ -52,7 +66,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
     if (outcome.kind === 'entryFull')
       throw notWritten('TOO_MANY_REQUESTS', 'too many keys are being claimed at once; try again in a moment');
     if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
-    return resultOf(service.reader, txn, outcome, receiver);
+    return resultOf(service.reader, txn, outcome, receiver, budget);
   },
 });
 
@@ -94,41 +108,67 @@ export function leasesOf({ success, failure }: Transaction): bigint[] {
   });
 }
 
+/** Takes the size of its rows from the budget of a batch. Throws if it has rows, and less than nothing is left. */
+export function spend(budget: GetOptions['budget'], result: TxnBranchResult): void {
+  if (budget === undefined) return;
+  const bytes = rowBytesOf(result);
+  if (bytes > 0 && budget.bytesLeft < 0) throw txnAnswerFull;
+  budget.bytesLeft -= bytes;
+}
+
+function rowBytesOf({ results }: TxnBranchResult): number {
+  let bytes = 0;
+  for (const result of results) {
+    if (result.kind === 'transaction') bytes += rowBytesOf(result);
+    else if (result.kind === 'get') for (const { key, value } of result.rows) bytes += key.length + value.length;
+    else if (result.kind === 'claim') for (const { kv } of result.keys) bytes += kv.key.length + kv.value.length;
+  }
+  return bytes;
+}
+
 function resultOf(
   reader: ShardReader,
   txn: Txn,
   outcome: TransactionOutcome,
   receiver: Receiver | undefined,
+  budget: GetOptions['budget'],
 ): TxnResult | Promise<TxnResult> {
   const { revision } = outcome;
   const fail = (error: unknown): never => {
-    throw readsFailed(revision, error);
+    throw error === txnAnswerFull ? error : readsFailed(revision, error);
   };
   try {
     const machine = reader.machine(true);
-    const [result, bytes] = reader.now(() => readResult(txn, outcome, machine));
+    const result = reader.now(() => readResult(reader, txn, outcome, machine));
+    const bytes = rowBytesOf(result);
+    spend(budget, result);
     const wait = roomFor(receiver, bytes)?.take(bytes, { bytes: treeBytes(txn), isWritten: true });
     if (wait === undefined) return result;
-    return reader.after(wait, machine, revision, () => readResult(txn, outcome, machine)[0]).catch(fail);
+    return reader.after(wait, machine, revision, () => readResult(reader, txn, outcome, machine)).catch(fail);
   } catch (error) {
     return fail(error);
   }
 }
 
-/** The result, and the bytes of its rows. */
-function readResult(txn: Txn, outcome: TransactionOutcome, machine: StateMachine | undefined): [TxnResult, number] {
+function readResult(
+  shard: ShardReader,
+  txn: Txn,
+  outcome: TransactionOutcome,
+  machine: StateMachine | undefined,
+): TxnResult {
   const { revision, succeeded } = outcome;
-  const reader = new TxnReader(outcome, machine);
+  const reader = new TxnReader(shard, outcome, machine);
   try {
-    return [{ succeeded, results: reader.results(txn), revision, isCompacted: machine === undefined }, reader.bytes];
+    return { succeeded, results: reader.results(txn), revision, isCompacted: machine === undefined };
   } catch (error) {
     if (!(error instanceof CompactedError)) throw error;
-    return readResult(txn, outcome, undefined);
+    return readResult(shard, txn, outcome, undefined);
   }
 }
 
 /** Combines the numbers of an outcome with the rows of the reads, in the order of the transaction's operations. */
 class TxnReader {
+  readonly #shard: ShardReader;
   readonly #outcome: TransactionOutcome;
   readonly #machine: StateMachine | undefined;
   #at = 0;
@@ -138,13 +178,10 @@ class TxnReader {
   #costLeft = SLICE_COST_MAX;
 
   /** @param machine undefined if the reads should have no rows */
-  constructor(outcome: TransactionOutcome, machine: StateMachine | undefined) {
+  constructor(shard: ShardReader, outcome: TransactionOutcome, machine: StateMachine | undefined) {
+    this.#shard = shard;
     this.#outcome = outcome;
     this.#machine = machine;
-  }
-
-  get bytes(): number {
-    return BYTES_MAX - this.#bytesLeft;
   }
 
   results({ success, failure }: Txn, succeeded = this.#outcome.succeeded): readonly TxnOperationResult[] {
@@ -165,7 +202,6 @@ class TxnReader {
       case 'claim': {
         const marks = { revision: this.#outcome.revision, count: number, firstSub: this.#next() };
         const keys = this.#machine === undefined ? [] : claimedKeys(this.#machine, operation, marks);
-        for (const { kv } of keys) this.#bytesLeft -= kv.key.length + kv.value.length;
         return { kind: 'claim', keys, areNeighbours: this.#next() === 1 };
       }
       case 'transaction':
@@ -196,6 +232,8 @@ class TxnReader {
     const rows = slice.rows.map(copyRow);
     this.#rowsLeft -= rows.length;
     for (const row of rows) this.#bytesLeft -= row.key.length + row.value.length;
-    return { kind: 'get', rows, isMore: slice.nextKey !== undefined };
+    const deadlineMs = rangeEnd === undefined ? (slice.rows[0]?.deadlineMs ?? 0) : 0;
+    if (deadlineMs === 0) return { kind: 'get', rows, isMore: slice.nextKey !== undefined };
+    return { kind: 'get', rows, isMore: false, ttlMs: Math.max(1, Math.ceil(deadlineMs - this.#shard.time().keyMs)) };
   }
 }
