@@ -14,7 +14,7 @@
  * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
  * | 6 | a larger reserve for the workers of queues at a quota; caches that evict their oldest keys |
  * | 7 | a quota for the keyspace `default` |
- * | 8 | quotas that count the memory of keys; sign-ins that can be ended; comparisons of decimal numbers; writes that follow others of their session |
+ * | 8 | quotas that count the memory of keys; sign-ins that can be ended; comparisons of decimal numbers; writes that follow others of their session; groups of jobs in the workers' reserve |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -80,6 +80,9 @@ export const NUMBERS_LEVEL = 8;
 
 /** The first level at which a write can follow others of its session, and sessions store refusals, too. */
 export const ORDER_LEVEL = 8;
+
+/** The workers' reserve covers the move of a group's next job, and no longer keys that only look like a queue's. */
+export const JOB_GROUPS_LEVEL = 8;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

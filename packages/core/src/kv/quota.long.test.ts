@@ -294,6 +294,13 @@ test('far above its quota after the upgrade, a shard refuses new keys, but lets 
     tries: undefined,
     namesKey: undefined,
   } as const;
+  const marked = {
+    key: bytes('queues/q/marks/a'),
+    rangeEnd: undefined,
+    target: 'version',
+    result: 'equal',
+    operand: 1,
+  } as const;
   const bury: Write[] = [
     { kind: 'delete', key: 'queues/q/jobs/a' },
     { kind: 'put', key: 'queues/q/dead/a-longer-name', digits: 60, lifetime: 'never' },
@@ -305,7 +312,7 @@ test('far above its quota after the upgrade, a shard refuses new keys, but lets 
       encode({ kind: 'delete', key: 'leased/1' }),
       write('new'),
       encodeTransaction({ compares: [], success: [claim], failure: [] }),
-      encode({ kind: 'transaction', writes: bury }),
+      encodeTransaction({ compares: [marked], success: bury.map(operationOf), failure: [] }),
     ),
     ['put', 'delete', 'overQuota', 'transaction', 'transaction'],
   );

@@ -198,7 +198,9 @@ export class TransactionRunner {
     }
     const refusal = quota.refusal(growth, hasLease ? 'lease' : 'none');
     if (refusal === undefined || this.#state.featureLevel < WORKERS_RESERVE_LEVEL) return refusal;
-    return roomOfTransaction(transaction) === 'reserve' ? quota.refusal(growth, 'worker') : refusal;
+    return roomOfTransaction(transaction, this.#state.featureLevel) === 'reserve'
+      ? quota.refusal(growth, 'worker')
+      : refusal;
   }
 
   /** Executes steps until one that may pause, and returns that one. */

@@ -38,7 +38,8 @@ test('the counter has exactly the jobs that were taken, however many the claims 
 test('a rate works when the quota has room for its counter, but none for a claim', async (t) => {
   const { kv, queue, start, runsWithin } = await setUp(t, {}, { shards: 1, maxBytes: '1MiB' });
   await queue.addMany(numbers(4));
-  for (const at of numbers(130)) await kv.txn().set(`queues/{q}/other/dead/${at}`, 'x'.repeat(16_200)).commit();
+  const asWorker = () => kv.txn().if('queues/{q}/other/marks/0', 'version', '=', 0);
+  for (const at of numbers(130)) await asWorker().set(`queues/{q}/other/dead/${at}`, 'x'.repeat(16_200)).commit();
   const { mock } = t.mock.method(TxnBuilder.prototype, 'claim');
   start({ concurrency: 9, rate: { limit: 2, per: '1s' } });
   assert.deepEqual([await runsWithin(999), mock.callCount()], [[0, 1], 8]);

@@ -137,7 +137,8 @@ test('in a full keyspace, a result gets the room of its job, and no more', async
   const ids = await queue.addMany([text(100), text(100), '']);
   for (const bytes of [5_000, 0]) while (await queue.add('x'.repeat(bytes), { delay: '1h' }).catch(() => false));
   // A key from the reserve keeps it full after a job has ended.
-  await node.keyspace('full').txn().set('queues/other/marks/1', text(5_000)).commit();
+  const mark = 'queues/other/marks/1';
+  await node.keyspace('full').txn().if(mark, 'version', '=', 0).set(mark, text(5_000)).commit();
   void queue.work(({ id }) => text(id === ids[0] ? 140 : 90), { keep: KEEP, onError: () => undefined });
   const results = await Promise.all(ids.map((id) => outcome(queue.result(id))));
   assert.deepEqual(results, ['JOB_NOT_FOUND', text(90), 'JOB_NOT_FOUND']);
