@@ -112,6 +112,8 @@ const ROWS = {
   'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
   'a job of a queue, as JSON and with its keys': ['protocol/src/limits.ts', 'requestBytesMax'],
   'the `id` of a job': ['client/src/recipes/queue/new-job.ts', 'ID_BYTES_MAX'],
+  'a job in a group, as JSON': ['client/src/recipes/queue/new-job.ts', 'GROUP_JOB_BYTES_MAX'],
+  'the name of a group of jobs': ['client/src/recipes/queue/new-job.ts', 'GROUP_BYTES_MAX'],
   'the name of a repeating job': ['client/src/recipes/queue/repeating.ts', 'NAME_BYTES_MAX'],
   'the value of a repeating job, as JSON': ['client/src/recipes/queue/repeating.ts', 'VALUE_BYTES_MAX'],
   "jobs in one page of a queue's `list`": ['client/src/recipes/queue/job-lists.ts', 'PAGE_JOBS_MAX'],

@@ -416,3 +416,39 @@ test('the overview names a keyspace whose dead letters it cannot count', { skip 
   await page.reload();
   await page.getByText('Not all are counted in the keyspace away: no quorum').waitFor();
 });
+
+test('jobs show their group, a retry goes to its end, and an import keeps it', { skip }, async (t) => {
+  const kv = await keyspace(t, 'tenants');
+  const queue = kv.queue('hooks');
+  await queue.addMany(['a', 'b', 'c', 'd', 'e'], { group: 'ann', id: String });
+  for (const _ of 'abc') await (await queue.take()).bury('no');
+  const page = await open(t, { path: '#queues?keyspace=tenants' });
+  await link(page, 'hooks').click();
+  assert.deepEqual(await show(page, 'Waiting', 'd'), [
+    'd group ann due TIME Delete "d"',
+    'e group ann due TIME Delete "e"',
+  ]);
+  await show(page, 'Dead letters', 'a');
+  await jobs(page).last().getByRole('button', { name: 'Retry' }).click();
+  await untilFigure(page, 'Waiting', '3');
+  page.once('dialog', (dialog) => dialog.accept());
+  await page.getByRole('button', { name: /^Retry all/ }).click();
+  await untilFigure(page, 'Waiting', '5');
+
+  const lines = (await kv.list().toArray()).map((row) => JSON.stringify({ key: row.keyText(), value: row.text() }));
+  const copy = (await keyspace(t, 'copy')).queue('hooks');
+  const keys = await open(t, { path: '#keys?keyspace=copy' });
+  await press(keys, 'Import');
+  const dialog = keys.getByRole('dialog');
+  await dialog
+    .getByLabel('A file')
+    .setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer: Buffer.from(lines.join('\n')) });
+  await dialog.getByRole('button', { name: 'Import' }).click();
+  await dialog.getByText(`Imported ${lines.length} keys.`).waitFor();
+  assert.equal(await node.keyspace('copy').count(), lines.length);
+  for (const id of 'decab') {
+    const job = await copy.take({ wait: 0 });
+    assert.deepEqual([job.id, await copy.take({ wait: 0 })], [id, undefined]);
+    await job.done();
+  }
+});

@@ -11,17 +11,23 @@ describe('kvorum queue work', { skip, concurrency: 2 }, () => {
   test('the program gets the text of the request, its arguments and its variables, and no shell', async (t) => {
     const rig = await setUp(
       t,
-      'cat >"in$KVORUM_JOB_ATTEMPT"; printf "%s|" "$KVORUM_QUEUE" "$KVORUM_JOB_ID" "$@"; [ -e in2 ]',
+      'cat >"in$KVORUM_JOB_ATTEMPT"; printf "%s|" "$KVORUM_QUEUE" "$KVORUM_JOB_ID" "$KVORUM_JOB_GROUP" "$@"; [ -e in2 ]',
     );
     const json = `{"id": 18446744073709551615, "text": "$(touch x) ${'ä'.repeat(700_000)}"}`;
     await fetch(`http://${rig.node.clientAddress}/queues/q/jobs?id=a%00;b`, { method: 'POST', body: json });
     const worker = rig.work('--backoff 0 -- ./job $HOME; * --json');
     await rig.counted({});
     assert.ok(rig.read('in1') === json && rig.read('in2') === json);
-    await worker.printed('q|"a\\u0000;b"|$HOME;|*|--json|');
+    await worker.printed('q|"a\\u0000;b"||$HOME;|*|--json|');
     await worker.printed('kvorum: job "a\\u0000;b" failed in attempt 1: exit code 1\n');
     worker.child.kill('SIGTERM');
     assert.equal(await worker.code, 0);
+  });
+
+  test('the program gets the group of its job', async (t) => {
+    const rig = await setUp(t, 'echo "group $KVORUM_JOB_GROUP"');
+    await rig.queue.add(1, { group: 'ann' });
+    await rig.work('-- ./job').printed('group ann\n');
   });
 
   test('stdin is a private file without a name, and --keep stores stdout or says why not', async (t) => {

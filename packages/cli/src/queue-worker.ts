@@ -204,7 +204,12 @@ class Worker {
     try {
       return new LockedCommand(this.#terminal, {
         words: this.#words,
-        variables: { KVORUM_QUEUE: this.#name, KVORUM_JOB_ID: id, KVORUM_JOB_ATTEMPT: String(job.attempt) },
+        variables: {
+          KVORUM_QUEUE: this.#name,
+          KVORUM_JOB_ID: id,
+          KVORUM_JOB_GROUP: showText(job.group ?? ''),
+          KVORUM_JOB_ATTEMPT: String(job.attempt),
+        },
         held: { name: `job ${id}`, signal: job.signal },
         ttlMs: ttl,
         waitsForAll: true,

@@ -33,7 +33,7 @@ const meanings: Record<string, readonly unknown[]> = {
         'backoff',
         'per',
       ],
-      ...['timeLimit', 'keep', 'olderThan', 'maxBytes', 'key', 'end', 'id', 'zone', 'token', 'keyspace'],
+      ...['timeLimit', 'keep', 'olderThan', 'maxBytes', 'key', 'end', 'id', 'group', 'zone', 'token', 'keyspace'],
     ].map((name) => [name, TEXT]),
   ),
   ...{ prefix: ANY_TEXT, start: ANY_TEXT, value: ANY_TEXT, error: mistakes },

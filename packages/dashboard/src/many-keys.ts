@@ -1,6 +1,6 @@
 /** Deletes and imports many keys, in small steps so that other writes need not wait. */
 import { exportsOpenedBy } from '@kvorum/protocol/internal/export-marks.js';
-import { isJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, percent, rangeQuery, textOf } from './key.js';
 import { boundsOf, type KeyPlace } from './place.js';
 import { RequestError, requestRows, sendTxn } from './request.js';
@@ -94,13 +94,17 @@ export interface ImportResult {
 
 export async function importKeys({ keyspace, prefix }: KeyPlace, file: File, steps: Steps): Promise<ImportResult> {
   const { rows, isCut } = await readFile(file, prefix);
-  const write = (areJobs: boolean) =>
-    writeKeys(
-      keyspace,
-      rows.filter(({ key }) => isJobKey(key) === areJobs),
-      steps,
-    );
-  return { skipped: (await write(false)) + (await write(true)), isCut };
+  const rowsIn = (pass: ReturnType<typeof copyPassOf>) =>
+    rows.filter(({ key, value }) => copyPassOf(key, value) === pass);
+  const skipped =
+    (await writeKeys(keyspace, rowsIn('others'), steps)) + (await writeKeys(keyspace, rowsIn('jobs'), steps));
+  for (const { key, value } of rowsIn('groups')) {
+    if (steps.signal.aborted) break;
+    const write = { setBase64: btoa(key), valueBase64: btoa(value) };
+    await sendTxn(keyspace, [{ keyBase64: btoa(key), version: 0 }], [write]);
+    steps.onDone(1);
+  }
+  return { skipped, isCut };
 }
 
 /** Returns how many keys it has skipped. */

@@ -61,7 +61,8 @@ function listOf(keyspace: string, range: Range): ReturnType<Store['list']> {
 /** One request for each key would be hundreds for a page of jobs. So keys that are wanted together share lists. */
 function manyReader({ keyspace, prefix }: Queue, known?: LargeRows, used?: LargeRows): Store['getMany'] {
   const jobs = queueKey(prefix, 'jobs');
-  const large = [jobs, queueKey(prefix, 'dead'), queueKey(prefix, 'repeat'), queueKey(prefix, 'results')];
+  const parked = queueKey(prefix, 'parked');
+  const large = [jobs, parked, queueKey(prefix, 'dead'), queueKey(prefix, 'repeat'), queueKey(prefix, 'results')];
   const groups = new Map<string, { readonly keys: string[]; readonly rows: Promise<ReadonlyMap<string, Row>> }>();
   const get = async (key: string, revision: number | undefined): Promise<KeyValue | undefined> => {
     const folder = key.slice(0, key.lastIndexOf('/') + 1);
@@ -75,7 +76,9 @@ function manyReader({ keyspace, prefix }: Queue, known?: LargeRows, used?: Large
     group.keys.push(key);
     let row = (await group.rows).get(key);
     if (row !== undefined && isLarge) {
-      const path = pathOf(keyspace, { start: key, end: `${key}\0`, revision }) + (folder === jobs ? '&preview' : '');
+      const path =
+        pathOf(keyspace, { start: key, end: `${key}\0`, revision }) +
+        (folder === jobs || folder === parked ? '&preview' : '');
       [row] = known?.get(key)?.modRevision === row.modRevision ? [known.get(key)] : await requestRows(path);
       if (row !== undefined) used?.set(key, row);
     }

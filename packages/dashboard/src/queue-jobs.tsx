@@ -130,11 +130,12 @@ interface JobItemProps {
 }
 
 function JobItem({ queue, job, rows, act, showsState }: JobItemProps): JSX.Element {
-  const { id, value, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
+  const { id, value, group, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
   const { keys, json } = value;
   // The link leads to the key with the whole value.
-  const selected = keyPath({ key: rows.has(keys.job) ? keys.job : keys.dead });
+  const selected = keyPath({ key: [keys.job, keys.parked].find((key) => key && rows.has(key)) ?? keys.dead });
   const facts = [
+    group && `group ${showKey({ key: group })}`,
     job.state !== 'dead' && dueAtMs && `due ${dateAndTime(dueAtMs)}`,
     failedAtMs && `failed ${dateAndTime(failedAtMs)}`,
     priority > 0 && `priority ${priority}`,

@@ -15,7 +15,15 @@ import { type Act, JobById, Jobs, Repeating } from './queue-jobs.js';
 import { showName } from './recipes.js';
 import { messageOf } from './request.js';
 import { usePolled } from './section.js';
-import { clearState, readAgeMs, readFirstState, readSummary, setPaused, type Summary } from './stored-queues.js';
+import {
+  clearState,
+  readAgeMs,
+  readFirstState,
+  readSummary,
+  retryInGroup,
+  setPaused,
+  type Summary,
+} from './stored-queues.js';
 
 export const stateTitles = {
   waiting: 'Waiting',
@@ -58,7 +66,7 @@ function ReadableQueue({ queue, state, onLateFailure }: Props): JSX.Element {
   const toggle = summary?.isPaused ? 'Resume' : 'Pause';
   const retryAll = async (): Promise<string> => {
     try {
-      return `Retried ${counted(await retryAllLetters(callOf(queue)), 'dead letter')}.`;
+      return `Retried ${counted(await retryAllLetters(callOf(queue), (id) => retryInGroup(queue, id)), 'dead letter')}.`;
     } catch (cause) {
       throw new Error(`${messageOf(cause)}. Letters that were retried before this stay in the queue`, { cause });
     }

@@ -14,14 +14,14 @@ import {
 import {
   letterOf,
   repeatOf,
-  type retryWrites,
+  retryWrites,
   type StoredRepeat,
 } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, endOf, rangeQuery, type Row } from './key.js';
 import { callOf, type LargeRows, type Queue } from './queue-calls.js';
 import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
-import { requestJson, requestRows, send, sendTxn } from './request.js';
+import { RequestError, requestJson, requestRows, send, sendTxn } from './request.js';
 
 /** Of queues, and of jobs. */
 export const PAGE_ITEMS = 20;
@@ -149,6 +149,17 @@ export async function runNow(queue: Queue, id: string): Promise<void> {
   await send('POST', `${routeOf(queue, 'run-now')}&id=${encodeURIComponent(id)}`);
 }
 
+/** False if no dead letter has this id. A node does this, because it needs nested transactions. */
+export async function retryInGroup(queue: Queue, id: string): Promise<boolean> {
+  try {
+    await send('POST', `${routeOf(queue, 'retry')}&id=${encodeURIComponent(id)}`);
+    return true;
+  } catch (error) {
+    if (error instanceof RequestError && error.code === 'JOB_NOT_FOUND') return false;
+    throw error;
+  }
+}
+
 export async function cancelJob(queue: Queue, id: string): Promise<void> {
   await send('DELETE', `${routeOf(queue, 'job', 'remove')}&id=${encodeURIComponent(id)}`);
 }
@@ -161,7 +172,7 @@ function routeOf({ keyspace, below, name }: Queue, action: string, command = act
 
 /** False, and nothing happens, if the letter is no longer the one that was read into `rows`. */
 export async function changeLetter(
-  { keyspace }: Queue,
+  queue: Queue,
   keys: JobKeys,
   rows: LargeRows,
   writesOf: typeof retryWrites,
@@ -169,8 +180,9 @@ export async function changeLetter(
   const row = rows.get(keys.dead);
   const letter = letterOf(row?.value ?? '');
   if (row === undefined || letter === undefined) return false;
+  if (keys.group !== undefined && writesOf === retryWrites) return retryInGroup(queue, keys.id);
   const writes = writesOf(keys, letter).map(({ key, value }) =>
     value === undefined ? { delete: key } : { set: key, value },
   );
-  return sendTxn(keyspace, [{ key: keys.dead, modRevision: row.modRevision }], writes);
+  return sendTxn(queue.keyspace, [{ key: keys.dead, modRevision: row.modRevision }], writes);
 }

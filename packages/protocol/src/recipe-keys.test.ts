@@ -30,3 +30,16 @@ test('the parts of a key are read back', () => {
   assert.deepEqual(['a/ids/x', 'a/jobs/dead/x', 'a/other/x'].map(keys.queueNameIn), ['a', 'a/jobs', undefined]);
   assert.equal(keys.unescapeName(keys.escapeName('a/%2F%25')), 'a/%2F%25');
 });
+
+test('a copy writes jobs after other keys, and then groups, but not what only looks like one', () => {
+  const rows = [
+    ['queues/q/parked/x', ''],
+    ['queues/q/jobs/x', ''],
+    ['queues/q/groups/a', 'x:x%:a'],
+    ['queues/q/groups/a', 'ann'],
+  ] as const;
+  assert.deepEqual(
+    rows.map(([key, value]) => keys.copyPassOf(key, value)),
+    ['others', 'jobs', 'groups', 'others'],
+  );
+});

@@ -27,6 +27,8 @@ const queueParts = [
   'rate',
   'results',
   'progress',
+  'groups',
+  'parked',
 ] as const;
 export type QueuePart = (typeof queueParts)[number] | 'look';
 
@@ -105,7 +107,7 @@ const beforePart = new RegExp(
 );
 const claimOrJob = new RegExp(
   `(?<![a-z\\d])${anyOf([
-    `${recipeFolders.queue}${NAME}/${anyOf([...jobParts, 'repeat'])}/.`,
+    `${recipeFolders.queue}${NAME}/${anyOf([...jobParts, 'repeat', 'parked'])}/.`,
     `${anyOf([recipeFolders.lock, recipeFolders.election])}${NAME}/${INDEXED}?${LEASE}(?:-\\d+)?$`,
     `${anyOf(Object.values(indexFolders))}${NAME}/${anyOf(indexParts)}/.`,
   ])}`,
@@ -144,10 +146,16 @@ export function isClaimOrJobKey(key: string): boolean {
 }
 
 /**
- * Whether a copy of a queue must write this key last: workers find a job by it, or delete it as long as the job is
- * missing.
+ * In which of three passes a copy of a queue must write this key, so that workers can run meanwhile. Jobs come after
+ * their other keys: workers find a job by its key, and those of 0.6.0 delete options without one. A group comes after
+ * its first job, or a worker would repair it. It is only written if it is missing, because that job may be done by then.
  */
-export function isJobKey(key: string): boolean {
-  const end = key.lastIndexOf('/') + 1;
-  return key.includes(recipeFolders.queue) && ['/jobs/', '/options/'].some((part) => key.endsWith(part, end));
+export function copyPassOf(key: string, value: { includes(text: string): boolean }): (typeof copyPasses)[number] {
+  if (!key.includes(recipeFolders.queue)) return 'others';
+  const isIn = (part: QueuePart): boolean => key.endsWith(`/${part}/`, key.lastIndexOf('/') + 1);
+  if (isIn('jobs') || isIn('options')) return 'jobs';
+  // The name of a job in a group has this.
+  return isIn('groups') && value.includes('%:') ? 'groups' : 'others';
 }
+
+export const copyPasses = ['others', 'jobs', 'groups'] as const;

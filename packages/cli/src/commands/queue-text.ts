@@ -26,9 +26,11 @@ export function queueTable(queues: readonly QueueSummary[]): readonly string[] {
 /** The time is when a job is due, or when a dead letter failed. */
 export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
   const hasProgress = jobs.some(({ progress }) => progress !== undefined);
+  const hasGroups = jobs.some(({ group }) => group !== undefined);
   const rows = jobs.map((job) => [
     showText(job.id),
     job.state,
+    ...(hasGroups ? [cut(showText(job.group ?? '-'))] : []),
     String(job.priority),
     showTime(job.state === 'dead' ? job.failedAtMs : job.dueAtMs) ?? '-',
     cut(showValue(job)),
@@ -39,6 +41,7 @@ export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
     [
       'JOB',
       'STATE',
+      ...(hasGroups ? ['GROUP'] : []),
       'PRIORITY',
       'TIME',
       'VALUE',
@@ -63,6 +66,7 @@ export function repeatingTable(repeating: readonly RepeatingJob[]): readonly str
 export function jobLines(job: JobInfo): readonly string[] {
   const fields = {
     state: job.state,
+    group: job.group && showText(job.group),
     priority: job.priority,
     due: showTime(job.dueAtMs),
     failed: showTime(job.failedAtMs),

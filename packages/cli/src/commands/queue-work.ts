@@ -19,10 +19,11 @@ Examples:
   kvorum queue work videos --concurrency 4 --time-limit 1h -- ./convert
 
 The command gets the job's JSON on stdin, as it was added, and the variables
-KVORUM_QUEUE, KVORUM_JOB_ID and KVORUM_JOB_ATTEMPT. No shell runs it. With exit
-code 0 the job is done. Otherwise the attempt fails, and the end of stderr is
-the reason; a dead letter has the last 2,000 bytes as its stack. If the command
-cannot start, the job keeps its attempt, and kvorum exits with code 2.
+KVORUM_QUEUE, KVORUM_JOB_ID, KVORUM_JOB_GROUP and KVORUM_JOB_ATTEMPT. No shell
+runs it. With exit code 0 the job is done. Otherwise the attempt fails, and the
+end of stderr is the reason; a dead letter has the last 2,000 bytes as its
+stack. If the command cannot start, the job keeps its attempt, and kvorum exits
+with code 2.
 
 With --keep, stdout is not printed, but stored for kvorum queue result: JSON as
 it is, other text as a JSON string, both without the last line break. Output

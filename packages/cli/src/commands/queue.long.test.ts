@@ -258,3 +258,28 @@ test('clear deletes only after the name is typed, or with --yes', async (t) => {
   });
   assert.equal(await ok('queue clear q --state delayed --yes --json'), '{"deleted":1}\n');
 });
+
+test('adds jobs to a group, shows them, and copies them with export and import', async (t) => {
+  const { node, ok } = await start(t);
+  for (const id of 'abc') await ok(`queue add q 1 --id ${id} --group ann`);
+  assert.deepEqual((await ok('queue show q --state waiting --limit 2')).split('\n'), [
+    'JOB  STATE    GROUP  PRIORITY  TIME                  VALUE',
+    'a    waiting  ann    0         YYYY-MM-DDThh:mm:ssZ  1',
+    'b    waiting  ann    0         YYYY-MM-DDThh:mm:ssZ  1',
+    '',
+  ]);
+  assert.match(await ok('queue show q c'), /\ngroup +ann\n/);
+  await ok('import - --prefix copy/', await ok('export'));
+  const rows = (await node.list({ prefix: 'copy/' }).toArray()).sort((a, b) => a.modRevision - b.modRevision);
+  assert.deepEqual(
+    rows.slice(-2).map((row) => row.keyText().split('/')[3]),
+    ['jobs', 'groups'],
+  );
+  const copy = node.prefix('copy/').queue('q');
+  await copy.add(1, { id: 'd', group: 'ann' });
+  for (const id of 'abcd') {
+    const job = await copy.take({ wait: 0 });
+    assert.deepEqual([job?.id, await copy.take({ wait: 0 })], [id, undefined]);
+    await job?.done();
+  }
+});

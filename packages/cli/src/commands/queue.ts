@@ -147,6 +147,7 @@ function addCommand(terminal: Terminal): Command {
   return namedCommand('add', 'add a job and print its id')
     .argument('<value>', 'the job as JSON, or "-" to read it from stdin')
     .option('--id <id>', 'add nothing while a job or dead letter has this id')
+    .option('--group <name>', 'such as a tenant; jobs of one group run one at a time, in order')
     .option('--replace', 'replace the job with this --id; if that is running, add one with a new id')
     .option('--delay <duration>', 'time until workers get the job, such as 10m', readDelayText)
     .addOption(
@@ -157,9 +158,10 @@ function addCommand(terminal: Terminal): Command {
     .addHelpText('after', `\nExample:\n  kvorum queue add emails '{"to":"ann@example.org"}' --id welcome-ann`)
     .action(async (name: string, text: string, flags: QueueFlags & AddOneOptions) => {
       const value = readJob(text === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(text));
-      const { delay, priority, attempts, backoff, replace } = flags;
+      const { delay, priority, attempts, backoff, replace, group } = flags;
       let added = true;
-      const options = { id: flags.id, replace, delay, priority, attempts, backoff, onDuplicate: () => (added = false) };
+      const onDuplicate = (): boolean => (added = false);
+      const options = { id: flags.id, group, replace, delay, priority, attempts, backoff, onDuplicate };
       const id = await withKv(terminal, flags, (kv) => kv.queue(name).add(value, options));
       print(terminal, flags, { id, added }, [showText(id)]);
       if (!added && flags.json !== true) printLine(terminal.stderr, '(not added: a job or dead letter has this id)');

@@ -1,7 +1,7 @@
 /** The second reading of an import, which writes the keys, or only looks which of them exist. */
 import { type Client, ClientError } from '@kvorum/client';
 import { StepSize, stepsOf } from '@kvorum/client/internal/base/step-size.js';
-import { isJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { copyPasses, copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
 
 /** What became of a key. `written`: a user who may not read it does not learn whether it was new. */
@@ -54,7 +54,7 @@ async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: 
   if (leftMs !== undefined && leftMs <= 0) return 'expired';
   // As a plain number, the client would take 57 years for a timestamp.
   const ttl = leftMs === undefined ? undefined : `${leftMs}ms`;
-  const ifAbsent = flags.skipExisting === true;
+  const ifAbsent = flags.skipExisting === true || copyPassOf(key.toString('latin1'), value) === 'groups';
   if (flags.dryRun === true) {
     if ((await client.get(key)) === undefined) return 'created';
     return ifAbsent ? 'existing' : 'overwritten';
@@ -69,30 +69,31 @@ async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: 
   }
 }
 
-/** A worker takes a job at once unless the key with its delay is there. So jobs get a reading of their own. */
+/** A worker takes a job at once unless the key with its delay is there. So jobs and groups get readings of their own. */
 async function* partsWithJobsLast(read: () => Entries, keysMax: number): AsyncGenerator<readonly Entry[]> {
-  let hasJobs = false;
-  const isJob = (name: string): boolean => {
-    const found = isJobKey(name);
-    hasJobs ||= found;
-    return found;
-  };
-  yield* partsOf(read(), keysMax, (name) => !isJob(name));
-  if (hasJobs) yield* partsOf(read(), keysMax, isJob);
+  const needed = new Set<string>(['others']);
+  for (const pass of copyPasses) {
+    const isInPass = (name: string, { value }: Entry): boolean => {
+      const own = copyPassOf(name, value);
+      needed.add(own);
+      return own === pass;
+    };
+    if (needed.has(pass)) yield* partsOf(read(), keysMax, isInPass);
+  }
 }
 
 /** A part has only the last value of a key, because retries can reorder its writes. */
 async function* partsOf(
   source: Entries,
   keysMax: number,
-  isWanted: (name: string) => boolean,
+  isWanted: (name: string, entry: Entry) => boolean,
 ): AsyncGenerator<readonly Entry[]> {
   const part = new Map<string, Entry>();
   let bytes = 0;
   for await (const entries of source) {
     for (const entry of entries) {
       const name = entry.key.toString('latin1');
-      if (!isWanted(name)) continue;
+      if (!isWanted(name, entry)) continue;
       part.set(name, entry);
       bytes += bytesOf(entry);
       if (part.size < keysMax && bytes < PART_BYTES_MAX) continue;

@@ -25,6 +25,8 @@ export interface RecipeDeps {
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
   readonly isSharded: VerbDeps['isSharded'];
+  /** Waits until all servers have a feature level. Rejects with TIMEOUT, and names the reason. */
+  readonly untilLevel: (level: number, options: CallOptions) => Promise<unknown> | undefined;
   /** Known once `isSharded` has answered. */
   readonly isCache: () => boolean;
   readonly strictJson: boolean;
@@ -38,14 +40,14 @@ export interface RecipeDeps {
   readonly history: () => History;
   /** The error for what belonged to an earlier history. */
   readonly historyEnded: (consequence: string) => ClientError;
+  /** The same for a client and all its views in one keyspace. */
+  readonly owner: object;
   /** Only for a result of `prefix()` or `keyspace()`, which a program may make anew for each request. */
   readonly view?: View | undefined;
 }
 
 interface View {
   readonly closer: Closer;
-  /** The same for all views of a client in one keyspace. */
-  readonly owner: object;
   /** Makes deps for the same keys that work until the client closes. */
   readonly lasting: () => RecipeDeps;
 }

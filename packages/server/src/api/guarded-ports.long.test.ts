@@ -83,7 +83,7 @@ test('every route refuses callers without its right, before it reads parameters 
       const isForKeys = row.access === 'read' || row.access === 'write';
       const keys = target
         .replace('?expire', '?expire=1s')
-        .replace(/\/(job|result|run-now)$/, '$&?id=7')
+        .replace(/\/(job|result|retry|run-now)$/, '$&?id=7')
         .replace(/\/clear$/, '$&?state=dead');
       assert.equal(
         (await call(isForKeys ? 'ann' : `no-${row.access}`, method, isForKeys ? keys : bad)).status,

@@ -14,70 +14,64 @@
  * last write, and the transaction checks that no `order` key has this position or a later one. If one has, the producer
  * reads after all. After a read, producers never make each other retry, unless they add the same id.
  *
+ * Calls share batches in four lanes, which can overtake each other: with and without a group (`groups.ts`), and with and
+ * without `timeoutMs`. `id-order.ts` keeps the order of calls with one id.
+ *
  * Two special cases:
  *
  * - A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
  *   millisecond is written before it, and stays until it expires. See "The largest jobs" in `README.md`.
  * - A job with an id deletes that id's old result. A large batch first tries one comparison that the queue has no
  *   results, which saves those deletions. A job that fills a request leaves the result until it ends.
+ *
+ * Longer than 400 lines because guessing, reading, splitting and falling back on a full node are steps of one batch.
  */
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import type { Closer } from '../../base/closer.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
-import { checkedMs } from '../../kv/call-options.js';
-import { type Txn, TxnBuilder } from '../../kv/txn.js';
+import type { Txn, TxnBuilder } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
 import { wallMs } from '../recipe.js';
 import { AddCall } from './add-call.js';
-import { Batcher, chunksOf, type Size } from './batches.js';
+import { Batcher, chunksOf, Line, type Size } from './batches.js';
 import type { Deadline } from './deadline.js';
-import { type NamedJob, planJobs, readId, readIds, REPLACE_OPERATIONS, splitForChains } from './job-ids.js';
-import {
-  CHANCE_STEP,
-  type JobKeys,
-  keysOf,
-  nameAt,
-  nameIn,
-  orderName,
-  orderNameAt,
-  type Position,
-  PRIORITY_MS,
-  priorityEndMs,
-  shortNameAt,
-  timeOfOrder,
-} from './job-keys.js';
-import type { JobSettings, NewJob } from './new-job.js';
-import { removeOrderKeys } from './order-keys.js';
-import { endOf, type ProducerDeps, type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
+import { readGroupEnd } from './groups.js';
+import { IdOrder } from './id-order.js';
+import { type NamedJob, planJobs, readIds, REPLACE_OPERATIONS, splitForChains } from './job-ids.js';
+import { type JobKeys, keysOf, nameAt, orderName, orderNameAt, PRIORITY_MS, shortNameAt } from './job-keys.js';
+import { checkGroupJob, type JobSettings, type NewJob, tooLarge } from './new-job.js';
+import { type End, firstOrderName, ORDER_TTL_MS, readEnd, removeOrderKeys } from './order-keys.js';
+import { endOf, type ProducerDeps, queuePrefix, withPrefix } from './queue-prefix.js';
+import { HEAD_OPERATIONS, writeJob } from './write-job.js';
 
 interface PlacedJob extends NewJob, NamedJob {
   readonly call: AddCall;
   /** The `order` key of a job with a short name. */
   readonly separateOrder?: string | undefined;
+  /** The job before it has another group, so it may be the first of its own. */
+  readonly isNewGroup?: boolean;
 }
 
-/** A position behind all jobs of one priority that are waiting below a prefix. */
-interface End extends Omit<Position, 'index'> {
-  readonly prefix: string;
+/** Its calls are written in their order. */
+interface Lane {
+  readonly calls: Batcher<AddCall>;
+  /** Those that wait for earlier calls with their ids, or behind such a call. */
+  readonly held: Line;
 }
 
-/** Removes the `order` keys that nobody has deleted. A clock that is behind by less has caught up by then. */
-const ORDER_TTL_MS = 86_400_000;
 /** Such a job fits into a request with any keys, so they need not be measured. */
 const SMALL_JOB_BYTES = requestBytesMax - 10 * keyBytesMax;
 /** A wrong guess costs a write. So producers that get in each other's way write at most 1 % more often. */
 const READS_AFTER_WRONG_GUESS = 100;
-/** The chance of each transaction's last job. Its jobs may have the same time and revision, and keep their order by this. */
-const chances = new WeakMap<Txn, number>();
 
 export class Adder {
+  readonly ids = new IdOrder();
   readonly #deps: ProducerDeps;
   readonly #name: string;
-  readonly #calls = new Batcher<AddCall>((calls) => this.#addAll(calls));
-  /** Those with `timeoutMs`. Their requests may take longer than the other calls are allowed to wait. */
-  readonly #timedCalls = new Batcher<AddCall>((calls) => this.#addAll(calls));
+  /** Requests for calls with `timeoutMs` may take longer than the other calls are allowed to wait. */
+  readonly #lanes: Lane[] = [];
   #lastWrite: { readonly history: History; readonly revision: number } | undefined;
   #readsLeft = 0;
   /** For this many more batches, the queue is expected to have results. */
@@ -88,41 +82,19 @@ export class Adder {
     this.#name = name;
   }
 
-  /** Resolves with the ids. Jobs keep the order of the calls in a batcher, even if those don't wait for each other. */
+  /** Resolves with the ids. Jobs keep the order of the calls in a lane, even if those don't wait for each other. */
   add(jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline, closer?: Closer): Promise<string[]> {
     if (jobs.length === 0) return Promise.resolve([]);
+    if (settings.group !== undefined) jobs.forEach(checkGroupJob);
     const call = new AddCall(this.#deps, jobs, settings, deadline, closer);
-    (deadline.leftMs === undefined ? this.#calls : this.#timedCalls).push(call);
+    const at = (deadline.leftMs === undefined ? 0 : 1) + (settings.group === undefined ? 0 : 2);
+    const lane = this.#lanes[at] ?? { calls: new Batcher((calls) => this.#addAll(calls)), held: new Line() };
+    this.#lanes[at] = lane;
+    const ids = jobs[0]?.id === undefined ? undefined : jobs.map(({ id = '' }) => id);
+    const earlier = ids && this.ids.enter(ids, lane, call.result);
+    if (earlier === undefined && lane.held.isEmpty) lane.calls.push(call);
+    else lane.held.run(earlier, () => lane.calls.push(call));
     return call.result;
-  }
-
-  /** The job is a nested transaction, so that a duplicate cannot change the caller's branch. Resolves with the id. */
-  async addTo(txn: Txn, job: NewJob, settings: JobSettings, deadline: Deadline): Promise<string> {
-    const { kv, keyspace, random } = this.#deps;
-    if (!(txn instanceof TxnBuilder))
-      throw invalidArgument('txn', 'the first argument of addTo() must be from kv.txn()');
-    const fill = txn.reserve(keyspace);
-    const chance = ((chances.get(txn) ?? random.next()) + CHANCE_STEP) % 1;
-    chances.set(txn, chance);
-    const end = await withPrefix(this.#deps, this.#name, deadline, (call) => this.#end(call, settings.priority));
-    const state =
-      job.id === undefined ? undefined : await readId({ deps: this.#deps, prefix: end.prefix, deadline }, job.id);
-    const keys = keysOf(
-      end.prefix,
-      nameAt({ ...end, timeMs: end.timeMs + (settings.delayMs ?? 0), chance, index: 0 }, job.id),
-    );
-    // A second commit of the transaction must not write over a job that is running.
-    const nested = kv.txn().if(keys.job, 'version', '=', 0);
-    // Also true if the job that has this id now ends before the commit.
-    if (keys.pointer !== undefined)
-      nested.if(keys.pointer, 'modRevision', '<', (state?.isUsed === false ? state.revision : 0) + 1);
-    if (state?.currentPointer !== undefined) nested.if(state.currentPointer, 'version', '=', 0);
-    const order = writeJob(nested, keys, job.json, settings);
-    if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
-    const stale = [state && keys.result, state?.chain && keys.link].flatMap((key) => key ?? []);
-    for (const key of stale) nested.delete(key);
-    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id), stale.length);
-    return keys.id;
   }
 
   async #addAll(calls: readonly AddCall[]): Promise<void> {
@@ -139,9 +111,12 @@ export class Adder {
       const deadline = AddCall.sharedDeadline(this.#deps, calls);
       if (this.#readsLeft > 0) this.#readsLeft -= 1;
       else if (calls.every(canGuess) && (await this.#addByGuess(priority, calls, deadline))) return;
-      const end = await withPrefix(this.#deps, this.#name, deadline, (call) => this.#end(call, priority));
+      const hasGroups = calls[0]?.settings.group !== undefined;
+      const end = await withPrefix(this.#deps, this.#name, deadline, (call) =>
+        hasGroups ? readGroupEnd(call) : readEnd(call, priority),
+      );
       const fitting = calls.filter((call) => this.#admit(call, end));
-      for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, 1))
+      for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, hasGroups ? HEAD_OPERATIONS : 1))
         await this.#store(end.prefix, chunk, deadline);
     } catch (error) {
       if (calls.length > 1 && isFull(error)) await this.#addEach(priority, calls, error);
@@ -185,7 +160,8 @@ export class Adder {
   }
 
   async #store(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline): Promise<void> {
-    const parts = [...chunksOf(chunk, (job) => sizeOf(job, true), 1)];
+    const spare = chunk[0]?.keys.group === undefined ? 1 : HEAD_OPERATIONS;
+    const parts = [...chunksOf(chunk, (job) => sizeOf(job, true), spare)];
     if (parts.length > 1 && this.#splitsLeft === 0) {
       const results = queueKey(prefix, 'results');
       const txn = (this.#deps.kv.txn() as TxnBuilder).ifAll([results, endOf(results)], 'version', '=', 0);
@@ -229,22 +205,6 @@ export class Adder {
     return (await Promise.allSettled(reads)).some((read) => read.status === 'rejected' || read.value !== undefined);
   }
 
-  async #end({ deps, prefix, deadline }: QueueCall<ProducerDeps>, priority: number): Promise<End> {
-    const { kv, random } = deps;
-    const order = queueKey(prefix, 'order');
-    for (let start = order + firstOrderName(priority, wallMs(deps)); ; ) {
-      const list = kv.list({ prefix: order, start, limit: 1, keysOnly: true, ...deadline.step() });
-      const key = (await list.toArray())[0]?.keyText() ?? order;
-      const name = nameIn(key, order);
-      if (name !== undefined) {
-        const timeMs = Math.max(timeOfOrder(name), wallMs(deps) - priority * PRIORITY_MS);
-        return { prefix, timeMs, revision: await list.revision(), chance: random.next() };
-      }
-      // Skips a queue such as `QUEUE/order/x`.
-      start = `${key.slice(0, key.indexOf('/', order.length))}0`;
-    }
-  }
-
   /** Rejects the call if one of its jobs is too large, so that it adds nothing, and the other calls go on. */
   #admit(call: AddCall, end: End): boolean {
     for (const job of call.jobs) {
@@ -252,8 +212,7 @@ export class Adder {
       const name = job.id === undefined ? shortNameAt(end) : nameAt({ ...end, index: 0 }, job.id);
       const bytesMax = this.#roomFor(call.settings, keysOf(end.prefix, name));
       if (job.json.length <= bytesMax) continue;
-      const message = `the job has ${job.json.length} bytes as JSON; allowed: up to ${bytesMax} bytes. Store the data elsewhere, and add a job that refers to it`;
-      call.fail(new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' }));
+      call.fail(tooLarge(job.json, `${bytesMax} bytes`));
       return false;
     }
     return true;
@@ -277,16 +236,19 @@ export class Adder {
   *#placed(calls: readonly AddCall[], end: End): Generator<PlacedJob> {
     const { prefix, revision, chance } = end;
     let { timeMs } = end;
+    let lastGroup: string | undefined;
     let index = calls.length === 1 && calls[0]?.jobs.length === 1 ? 0 : 1;
     for (const call of calls) {
       for (const job of call.jobs) {
         if (call.isOver) break;
         const { json, id } = job;
         const position = { timeMs: timeMs + (call.settings.delayMs ?? 0), revision, chance, index };
-        const keys = keysOf(prefix, nameAt(position, id));
+        const { group, replaces } = call.settings;
+        const keys = keysOf(prefix, nameAt(position, id, group));
         index += 1;
         if (json.length <= SMALL_JOB_BYTES || json.length <= this.#roomFor(call.settings, keys)) {
-          yield { json, id, keys, call, replaces: call.settings.replaces };
+          yield { json, id, keys, call, replaces, isNewGroup: group !== undefined && group !== lastGroup };
+          lastGroup = group;
           continue;
         }
         timeMs += 1;
@@ -306,6 +268,8 @@ export class Adder {
   async #write(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline, guess?: Txn): Promise<boolean> {
     const deps = this.#deps;
     const states = await readIds({ deps, prefix, deadline }, chunk);
+    for (const { id = '', call, replaces } of chunk)
+      if (replaces && states.get(id)?.old?.keys.group !== undefined) call.fail(replacesInGroup(id));
     const parts = splitForChains(deps, chunk, states, (job) => sizeOf(job, true));
     if (parts.length > 1) {
       for (const part of parts) while (!(await this.#write(prefix, part, deadline)));
@@ -318,9 +282,12 @@ export class Adder {
     const open = chunk.filter(({ call }) => !call.isOver);
     const { written, duplicates, replaced, successors } = planJobs(txn, prefix, open, states);
     let order: string | undefined;
+    const groups = new Set<string>();
     for (const [job, keys] of written) {
-      order = writeJob(txn, keys, job.json, job.call.settings) ?? order;
-      if (keys.pointer !== undefined && guess === undefined && this.#canDeleteResult(job)) txn.delete(keys.result);
+      const isFirst = keys.group !== undefined && groups.size < groups.add(keys.group).size;
+      order = writeJob({ deps, prefix }, txn, { keys, json: job.json, isFirst }, job.call.settings) ?? order;
+      if (job.id !== undefined && keys.pointer !== undefined && guess === undefined && this.#canDeleteResult(job))
+        txn.delete(keys.result);
     }
     if (order !== undefined) txn.set(order, '', { ttl: ORDER_TTL_MS });
     const removeShared = replaced.length === 0 ? undefined : removeOrderKeys(deps.kv, txn, replaced, deadline);
@@ -348,9 +315,9 @@ function isFull(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'NO_SPACE' && !error.mayHaveHappened;
 }
 
-/** Priorities are written side by side. So that the last replacement wins, an id has only one priority in each part. */
+/** Priorities are written side by side. So that its calls keep their order, an id has only one priority in each part. */
 function partsInOrder(calls: readonly AddCall[]): (readonly AddCall[])[] {
-  if (!calls.some(({ settings }) => settings.replaces)) return [calls];
+  if (calls.every(({ settings }) => settings.priority === calls[0]?.settings.priority)) return [calls];
   const parts: AddCall[][] = [[]];
   const priorities = new Map<string | undefined, number>();
   for (const call of calls) {
@@ -365,31 +332,23 @@ function partsInOrder(calls: readonly AddCall[]): (readonly AddCall[])[] {
   return parts;
 }
 
-/** Delayed jobs have no `order` keys to compare, an id needs a read anyway, and a large job leaves no room to compare. */
+/** A delayed job has no `order` key to compare, an id or a group needs a read anyway, and a large job leaves no room. */
 function canGuess({ jobs, settings }: AddCall): boolean {
   return (
-    settings.delayMs === undefined && jobs.every(({ id, json }) => id === undefined && json.length <= SMALL_JOB_BYTES)
+    (settings.delayMs ?? settings.group) === undefined &&
+    jobs.every(({ id, json }) => id === undefined && json.length <= SMALL_JOB_BYTES)
   );
 }
 
-/** Where the `order` keys of a priority begin. */
-function firstOrderName(priority: number, nowMs: number): string {
-  // The keys of a queue named `QUEUE/order` come before `v`, and the times of four centuries after it.
-  return priority === 0 ? 'v' : orderName(priorityEndMs(priority, nowMs));
+function replacesInGroup(id: string): ClientError {
+  const message = `the job ${JSON.stringify(id)} is in a group, so it cannot be replaced; remove it, and add a new one`;
+  return invalidArgument('replace', message);
 }
 
-/** Returns the `order` key that the transaction must also write, if any. */
-function writeJob(txn: Txn, keys: JobKeys, json: Uint8Array, { delayMs, own }: JobSettings): string | undefined {
-  if (keys.pointer !== undefined) txn.set(keys.pointer, keys.name);
-  if (own !== undefined) txn.set(keys.options, own);
-  if (delayMs !== undefined) txn.set(keys.mark, '', { ttl: checkedMs(delayMs) });
-  txn.set(keys.job, json);
-  return delayMs === undefined ? keys.order : undefined;
-}
-
-function sizeOf({ json, id, keys, call, replaces }: PlacedJob, deletesResult = replaces): Size {
-  const { delayMs, own } = call.settings;
+function sizeOf({ json, id, keys, call, replaces, isNewGroup }: PlacedJob, deletesResult = replaces): Size {
+  const { delayMs, own, group } = call.settings;
   const forId = id === undefined ? 0 : 1 + Number(deletesResult) + (replaces ? REPLACE_OPERATIONS : 0);
-  const operations = 1 + forId + (delayMs === undefined ? 0 : 1) + (own === undefined ? 0 : 1);
+  const forGroup = group === undefined ? 0 : Number(id === undefined) + (isNewGroup === true ? HEAD_OPERATIONS : 0);
+  const operations = 1 + forId + forGroup + (delayMs === undefined ? 0 : 1) + (own === undefined ? 0 : 1);
   return { operations, characters: json.length + 2 * operations * keys.job.length };
 }

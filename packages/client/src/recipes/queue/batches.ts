@@ -69,21 +69,28 @@ export function* chunksOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => S
 
 /** Lets callers go on in the order in which they came. Those that become ready together also go on together. */
 export class Line {
-  readonly #waiting = new Set<{ isReady: boolean; readonly resolve: () => void }>();
+  readonly #waiting = new Set<{ isReady: boolean; readonly goOn: () => void }>();
+
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0;
+  }
 
   /** Resolves when `ready` and those of all earlier calls have resolved. They must not reject. */
   after(ready: Promise<void> | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      const waiter = { isReady: false, resolve };
-      this.#waiting.add(waiter);
-      void Promise.resolve(ready).then(() => {
-        waiter.isReady = true;
-        for (const first of this.#waiting) {
-          if (!first.isReady) break;
-          this.#waiting.delete(first);
-          first.resolve();
-        }
-      });
+    return new Promise((resolve) => this.run(ready, resolve));
+  }
+
+  /** The same with a callback, so that nothing happens between leaving the line and going on. */
+  run(ready: Promise<unknown> | undefined, goOn: () => void): void {
+    const waiter = { isReady: false, goOn };
+    this.#waiting.add(waiter);
+    void Promise.resolve(ready).then(() => {
+      waiter.isReady = true;
+      for (const first of this.#waiting) {
+        if (!first.isReady) break;
+        this.#waiting.delete(first);
+        first.goOn();
+      }
     });
   }
 }

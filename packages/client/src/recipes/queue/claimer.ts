@@ -318,7 +318,9 @@ export class Claimer {
     const holds = jobs.map(({ keys, row, take }, at) => {
       const index = areNeighbours ? at : undefined;
       if (row === undefined || take !== 1) return read(keys, row, index);
-      return new Hold({ keys, row, take, revision, claim, index, own: unread }, firstTry, aborts);
+      // The list does not show the options of a job in a group.
+      const own = keys.group === undefined ? unread : undefined;
+      return new Hold({ keys, row, take, revision, claim, index, own }, firstTry, aborts);
     });
     return holds.every((hold) => hold instanceof Hold) ? holds : Promise.all(holds.map(async (hold) => hold));
   }

@@ -64,7 +64,7 @@ test('clear ends while producers add more than it can list', async (t) => {
   let pages = 0;
   t.mock.method(KvView.prototype, 'list', (options: Parameters<typeof list>[0]) => {
     const rows = list(options);
-    if (options?.limit !== 250) return rows;
+    if (options?.limit !== 250 || options.start?.toString().includes('/parked/') === true) return rows;
     assert.ok((pages += 1) <= 3, 'it follows the producers');
     return { toArray: () => queue.addMany(numbers(250)).then(() => rows.toArray()) };
   });

@@ -3,12 +3,13 @@
  *
  * It must work on a full node, where it is needed most. Such a node compacts its history early, so the pages are not
  * read at one revision. It refuses new data, so the transactions only delete. No value is read, because for HTTP
- * requests this code runs in a node.
+ * requests this code runs in a node. The exception is a group that has lost its head, and has jobs left: it is advanced.
  */
 import { ClientError, invalidArgument, partlyDone } from '../../base/errors.js';
 import { throwFirstError } from '../../kv/many.js';
 import { needsNewRead } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
+import { repairGroups } from './group-repair.js';
 import { type JobKeys, keysOf, keysToDelete } from './job-keys.js';
 import { readerAt, revisionOf } from './job-lists.js';
 import { type Found, JobSearch } from './job-search.js';
@@ -17,6 +18,9 @@ import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 
 /** The states whose jobs `clear` can delete. */
 export type ClearState = 'waiting' | 'delayed' | 'dead';
+
+/** Parked jobs count as waiting. */
+type Kind = ClearState | 'parked';
 
 export const clearStates: readonly ClearState[] = ['waiting', 'delayed', 'dead'];
 const PAGE_JOBS = 250;
@@ -33,26 +37,32 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
   const began = await revisionOf(call);
   const history = call.deps.history();
   let cleared = 0;
-  const clear = async (jobs: readonly JobKeys[]): Promise<void> => {
-    if (history !== call.deps.history()) {
-      throw new ClientError('HISTORY_CHANGED', 'the keyspace was restored or created again during clear()');
-    }
-    if (await deleteJobs(call, state, jobs, began)) cleared += jobs.length;
-    else if (jobs.length > 1) await clearAll(jobs.map((job) => [job]));
-  };
-  const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
-    throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
-  try {
+  const clearPages = async (kind: Kind): Promise<void> => {
+    const clear = async (jobs: readonly JobKeys[]): Promise<void> => {
+      if (history !== call.deps.history()) {
+        throw new ClientError('HISTORY_CHANGED', 'the keyspace was restored or created again during clear()');
+      }
+      if (await deleteJobs(call, kind, jobs, began)) cleared += jobs.length;
+      else if (jobs.length > 1) await clearAll(jobs.map((job) => [job]));
+    };
+    const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
+      throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
     let readAt: number | undefined = began;
     for (let from: string | undefined = ''; from !== undefined; ) {
-      const [page, revision] = await pageOf(call, state, from, readAt);
+      const [page, revision] = await pageOf(call, kind, from, readAt);
       const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
       const jobs = old.map(({ name }) => keysOf(call.prefix, name));
-      await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, state)));
+      await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, kind)));
+      if (kind !== 'parked') await repairGroups(call, jobs);
       // Newer jobs are passed at one revision, or fast producers could keep this loop from ending.
       readAt = old.length === 0 ? revision : undefined;
       from = page[PAGE_JOBS - 1]?.name.concat('\0');
     }
+  };
+  try {
+    // First, or each head would be followed by a job that counts as new.
+    if (state === 'waiting') await clearPages('parked');
+    await clearPages(state);
     return cleared;
   } catch (error) {
     if (cleared === 0 || !(error instanceof ClientError)) throw error;
@@ -62,7 +72,7 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
 
 async function pageOf(
   call: QueueCall<ProducerDeps>,
-  state: ClearState,
+  state: Kind,
   from: string,
   readAt: number | undefined,
 ): Promise<[page: Found[], revision: number]> {
@@ -78,13 +88,13 @@ async function pageOf(
 /** False, and nothing is deleted, if a worker has taken one of them, or one has otherwise left the state. */
 async function deleteJobs(
   { deps: { kv }, deadline }: QueueCall<ProducerDeps>,
-  state: ClearState,
+  state: Kind,
   jobs: readonly JobKeys[],
   began: number,
 ): Promise<boolean> {
   const txn = kv.txn();
   for (const keys of jobs) {
-    const found = { waiting: keys.job, delayed: keys.mark, dead: keys.dead }[state];
+    const found = { waiting: keys.job, parked: keys.parked ?? keys.job, delayed: keys.mark, dead: keys.dead }[state];
     txn.if(found, 'version', '>', 0).if(found, 'modRevision', '<', began + 1);
     if (state === 'waiting') txn.if(keys.mark, 'version', '=', 0);
     if (state === 'delayed') txn.if(keys.job, 'version', '>', 0);
@@ -95,11 +105,11 @@ async function deleteJobs(
   return succeeded;
 }
 
-function deletedKeys(keys: JobKeys, state: ClearState): string[] {
+function deletedKeys(keys: JobKeys, state: Kind): string[] {
   return keysToDelete(keys, state === 'dead' ? ['dead', 'oversized', 'id'] : [state, 'id']);
 }
 
-function sizeOf(keys: JobKeys, state: ClearState): Size {
+function sizeOf(keys: JobKeys, state: Kind): Size {
   // One is for the `order` key.
   const operations = deletedKeys(keys, state).length + 1;
   return { operations, characters: 2 * operations * keys.uncounted.length };

@@ -1,20 +1,26 @@
 /**
  * The dead-letter queue: jobs that have run out of attempts or were buried, which BullMQ calls failed jobs. This file
  * lists them, returns them to the queue and deletes them. `job.ts` writes them.
+ *
+ * A letter returns to its old place. In a group, it is added again at the end instead, under a new name.
  */
 import { keyAfter } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, partlyDone } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
-import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
-import { type RecipeDeps, wallMs } from '../recipe.js';
+import { type CallOptions, checkCallOptions, type Duration, durationMs } from '../../kv/call-options.js';
+import { throwFirstError } from '../../kv/many.js';
+import { wallMs } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
 import { findCurrentJob } from './chains.js';
-import { type JobKeys, keysOf, nameIn } from './job-keys.js';
-import type { QueueCall } from './queue-prefix.js';
+import { Deadline } from './deadline.js';
+import { readGroupEnd } from './groups.js';
+import { type JobKeys, keysOf, nameAt, nameIn } from './job-keys.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
 import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites, type Writes } from './stored-values.js';
+import { writeJob } from './write-job.js';
 
 interface StoredLetter extends Letter {
   readonly keys: JobKeys;
@@ -37,16 +43,19 @@ export class DeadLetter<T = unknown> {
   readonly id: string;
   /** What was passed to `add`. */
   readonly value: T;
+  /** The `group` that `add` was given, if any. */
+  readonly group: string | undefined;
   /** Why the last attempt failed. */
   readonly error: string;
-  readonly #kv: RecipeDeps['kv'];
+  readonly #queue: Omit<QueueCall, 'deadline'>;
   readonly #letter: StoredLetter;
 
-  constructor(kv: RecipeDeps['kv'], letter: StoredLetter, value: T) {
+  constructor(queue: Omit<QueueCall, 'deadline'>, letter: StoredLetter, value: T) {
     this.id = letter.keys.id;
     this.value = value;
+    this.group = letter.keys.group;
     this.error = letter.error;
-    this.#kv = kv;
+    this.#queue = queue;
     this.#letter = letter;
   }
 
@@ -62,37 +71,54 @@ export class DeadLetter<T = unknown> {
 
   /** Returns the job to the queue and resets its attempt count. */
   async retry(options: CallOptions = {}): Promise<void> {
-    await change(this.#kv, [this.#letter], retryWrites, options);
+    checkCallOptions(options);
+    await retry({ ...this.#queue, deadline: new Deadline(this.#queue.deps, options) }, this.#letter);
   }
 
   /** Deletes the job, so that its id can be added again. */
   async delete(options: CallOptions = {}): Promise<void> {
-    await change(this.#kv, [this.#letter], deleteWrites, options);
+    await change(this.#queue.deps.kv, [this.#letter], deleteWrites, options);
   }
 }
 
-export async function listDeadLetters<T>({ deps: { kv }, prefix, deadline }: QueueCall): Promise<DeadLetter<T>[]> {
+export async function listDeadLetters<T>({ deps, prefix, deadline }: QueueCall): Promise<DeadLetter<T>[]> {
+  const { kv } = deps;
   const rows = await kv.list({ prefix: queueKey(prefix, 'dead'), ...deadline.step() }).toArray();
   const letters: DeadLetter<T>[] = [];
   for (const letter of lettersIn(rows, prefix)) {
     const json =
       letter.json ?? (await kv.get(letter.keys.job, { revision: rows[0]?.revision, ...deadline.step() }))?.text();
-    letters.push(new DeadLetter(kv, letter, (json && jsonOrText(json)) as T));
+    letters.push(new DeadLetter({ deps, prefix }, letter, (json && jsonOrText(json)) as T));
   }
   return letters;
 }
 
 /** False if no dead letter has this id. */
-export async function retryLetter(call: QueueCall, id: string): Promise<boolean> {
+export async function retryLetter(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
   const { deps, prefix, deadline } = call;
   const { keys } = await findCurrentJob(call, id);
   const row = keys && (await deps.kv.get(keys.dead, deadline.step()));
-  const letters = row === undefined ? [] : lettersIn([row], prefix);
-  return letters.length > 0 && change(deps.kv, letters, retryWrites, deadline.step());
+  const [letter] = row === undefined ? [] : lettersIn([row], prefix);
+  return letter !== undefined && retry(call, letter);
 }
 
-export function retryAllLetters(call: QueueCall<QueueStore>): Promise<number> {
-  return changeAll(call, 'retried', retryWrites, () => true);
+/** False if the letter is gone. */
+async function retry(call: QueueCall<ProducerDeps>, letter: StoredLetter): Promise<boolean> {
+  const { deps, prefix, deadline } = call;
+  const { json, keys: old } = letter;
+  if (old.group === undefined || json === undefined) return change(deps.kv, [letter], retryWrites, deadline.step());
+  const keys = keysOf(prefix, nameAt({ ...(await readGroupEnd(call)), index: 0 }, old.id, old.group));
+  const txn = deps.kv.txn().if(old.dead, 'version', '>', 0).delete(old.dead);
+  writeJob(call, txn, { keys, json, isFirst: true });
+  return (await txn.commit(deadline.step())).succeeded;
+}
+
+/** @param retryInGroup retries one letter by its id. The dashboard leaves that to a node. */
+export function retryAllLetters(
+  call: QueueCall<QueueStore>,
+  retryInGroup: (id: string) => Promise<boolean>,
+): Promise<number> {
+  return changeAll(call, 'retried', retryWrites, () => true, retryInGroup);
 }
 
 /** Checks the options, and returns the call that deletes the letters. */
@@ -112,11 +138,16 @@ async function changeAll(
   verb: string,
   writesOf: typeof retryWrites,
   isWanted: (letter: Letter) => boolean,
+  changeInGroup?: (id: string) => Promise<boolean>,
 ): Promise<number> {
   let changed = 0;
   const apply = async (letters: readonly StoredLetter[]): Promise<void> => {
     if (await change(kv, letters, writesOf, deadline.step(), true)) changed += letters.length;
     else if (letters.length > 1) await Promise.all(letters.map((letter) => apply([letter])));
+  };
+  // Each group's letters keep their order.
+  const applyInGroup = async (letters: readonly StoredLetter[], group: string | undefined): Promise<void> => {
+    for (const { keys } of letters) if (keys.group === group && (await changeInGroup?.(keys.id))) changed += 1;
   };
   const page = (start?: Uint8Array): Promise<KeyValue[]> =>
     kv.list({ prefix: queueKey(prefix, 'dead'), start, limit: PAGE_LETTERS, ...deadline.step() }).toArray();
@@ -125,7 +156,10 @@ async function changeAll(
     const began = rows[0]?.revision ?? 0;
     for (;;) {
       const letters = lettersIn(rows, prefix).filter((letter) => letter.modRevision <= began && isWanted(letter));
-      for (const chunk of chunksOf(letters, (letter) => sizeOf(writesOf(letter.keys, letter)))) await apply(chunk);
+      const groups = new Set(letters.flatMap(({ keys }) => (changeInGroup && keys.group) ?? []));
+      const others = letters.filter(({ keys }) => !groups.has(keys.group ?? ''));
+      for (const chunk of chunksOf(others, (letter) => sizeOf(writesOf(letter.keys, letter)))) await apply(chunk);
+      throwFirstError(await Promise.allSettled([...groups].map((group) => applyInGroup(letters, group))));
       const last = rows[PAGE_LETTERS - 1];
       if (last === undefined) return changed;
       rows = await page(keyAfter(last.key));

@@ -8,6 +8,8 @@
  * A worker may have lost a job without knowing it. So each write is fenced: it succeeds only if the job still has this
  * worker's mark (its lock), or if the mark has expired and nobody has taken the job since. If one job fails that check,
  * the batch is sent again job by job, and only that job gets CONDITION_FAILED.
+ *
+ * The end of a group's first job also advances the group (`groups.ts`). That needs a read first, which is batched, too.
  */
 import { isContentRefused, isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
@@ -18,6 +20,7 @@ import type { RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import { readFate, tidyAfter, usualFate } from './chains.js';
 import { Deadline } from './deadline.js';
+import { type Advance, readAdvances, writeAdvance } from './groups.js';
 import type { Change, Hold } from './hold.js';
 import { type JobKeys, keysToDelete } from './job-keys.js';
 import { removeOrderKeys } from './order-keys.js';
@@ -33,6 +36,7 @@ export interface TakerState {
 interface Ending {
   readonly hold: Hold;
   readonly change: Change;
+  advance?: Advance | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -44,7 +48,7 @@ interface Ending {
 type State = 'marked' | 'neighbours' | 'untouched';
 
 /** Endings that fit into one transaction. */
-interface Group {
+interface Batch {
   readonly endings: readonly Ending[];
   readonly state: State;
 }
@@ -64,6 +68,7 @@ export class Endings {
   readonly #deps: RecipeDeps;
   readonly #taker: TakerState;
   readonly #endedMembers = new Batcher(tidyAfter);
+  readonly #heads = new Batcher<Ending>((endings) => this.#readAdvances(endings), BATCHES_MAX);
   #waiting: Ending[] = [];
   #batches = 0;
 
@@ -75,7 +80,9 @@ export class Endings {
   /** Rejects with CONDITION_FAILED if another worker has taken the job. */
   send(hold: Hold, change: Change): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting.push({ hold, change, resolve, reject }) === 1 && this.#batches < BATCHES_MAX) void this.#run();
+      const ending = { hold, change, resolve, reject };
+      if (leavesGroup(ending)) this.#heads.push(ending);
+      else this.#push(ending);
     });
   }
 
@@ -85,11 +92,11 @@ export class Endings {
    */
   async sendWith(commit: (txn: TxnBuilder) => Promise<Answer>): Promise<Answer> {
     const history = this.#deps.history();
-    const [group] = groupsOf(
-      this.#waiting.filter(({ hold, change }) => isDone(change) && hold.claim.history === history),
+    const [batch] = batchesOf(
+      this.#waiting.filter((ending) => isDone(ending) && ending.hold.claim.history === history),
     );
-    if (group === undefined) return commit(this.#deps.kv.txn() as TxnBuilder);
-    const { endings, state } = group;
+    if (batch === undefined) return commit(this.#deps.kv.txn() as TxnBuilder);
+    const { endings, state } = batch;
     const sent = new Set(endings);
     this.#waiting = this.#waiting.filter((ending) => !sent.has(ending));
     try {
@@ -103,6 +110,22 @@ export class Endings {
     }
   }
 
+  #push(ending: Ending): void {
+    if (this.#waiting.push(ending) === 1 && this.#batches < BATCHES_MAX) void this.#run();
+  }
+
+  /** Never rejects. The queue can only have had another prefix in an earlier history, whose jobs cannot be ended. */
+  async #readAdvances(endings: readonly Ending[]): Promise<void> {
+    const { hold } = endings.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
+    try {
+      const heads = endings.map((each) => each.hold.keys);
+      const advances = hold && (await readAdvances(callFor(this.#deps, hold), heads));
+      for (const [at, ending] of endings.entries()) this.#push({ ...ending, advance: advances?.[at] });
+    } catch (error) {
+      for (const { reject } of endings) reject(error);
+    }
+  }
+
   /** Never rejects. */
   async #run(): Promise<void> {
     this.#batches += 1;
@@ -110,8 +133,8 @@ export class Endings {
       let hops = 0;
       do await Promise.resolve();
       while (++hops < HOPS_MAX && this.#waiting.length > 0 && this.#taker.isClaiming() && this.#taker.hasWaiters());
-      const groups = groupsOf(this.#waiting.splice(0));
-      await Promise.all(groups.map(({ endings, state }) => this.#endTogether(endings, state)));
+      const batches = batchesOf(this.#waiting.splice(0));
+      await Promise.all(batches.map(({ endings, state }) => this.#endTogether(endings, state)));
     }
     this.#batches -= 1;
   }
@@ -123,7 +146,10 @@ export class Endings {
       do {
         if (await this.#commitAlone(endings, state)) return;
         if (single !== undefined && (await this.#commitAlone(endings, 'untouched'))) return;
-      } while (single !== undefined && (await this.#hasNewFate(single)));
+      } while (
+        single !== undefined &&
+        (await (leavesGroup(single) ? this.#hasNewAdvance(single) : this.#hasNewFate(single)))
+      );
       for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
     } catch (error) {
       if (single?.hold.fate?.link !== undefined && isContentRefused(error)) {
@@ -141,6 +167,14 @@ export class Endings {
     const before = hold.fate ?? usualFate(hold.keys);
     hold.fate = await readFate(callFor(this.#deps, hold), hold.keys);
     return JSON.stringify(hold.fate.compares) !== JSON.stringify(before.compares);
+  }
+
+  /** Whether the ending may have failed because a job was added to its group, or removed. */
+  async #hasNewAdvance(ending: Ending): Promise<boolean> {
+    const { hold, advance: before } = ending;
+    const [advance] = await readAdvances(callFor(this.#deps, hold), [hold.keys]);
+    ending.advance = advance;
+    return advance?.revision !== before?.revision || advance?.next?.row.keyText() !== before?.next?.row.keyText();
   }
 
   #tidy(hold: Hold, revision: number): Promise<void> {
@@ -178,6 +212,7 @@ export class Endings {
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl: checkedMs(ttl) });
       if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: checkedMs(change.result.ttl) });
       for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, keys, change);
+      if (ending.advance !== undefined) writeAdvance(txn, ending.advance);
       if (!change.deletesJob || state === 'neighbours') continue;
       for (const key of [keys.job, keys.mark, keys.tries]) deleteKey(txn, key, keys, change);
     }
@@ -204,7 +239,11 @@ export function callFor(deps: RecipeDeps, { claim }: Hold): QueueCall {
 
 /** Each successor has a pointer, so the many jobs without an id are spared this operation. */
 function deletesLink({ hold, change }: Ending): boolean {
-  return change.isSuccess === true && hold.keys.pointer !== undefined;
+  return change.isSuccess === true && hold.keys.pointer !== undefined && hold.keys.group === undefined;
+}
+
+function leavesGroup({ hold, change }: Ending): boolean {
+  return hold.keys.group !== undefined && change.deletesJob === true;
 }
 
 function dropsJob({ hold, change }: Ending): boolean {
@@ -231,15 +270,15 @@ function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobK
 }
 
 /** Whether it only deletes, and so cannot keep a claim from finding room. */
-function isDone({ deletesJob, sets, result }: Change): boolean {
-  return deletesJob === true && sets === undefined && result === undefined;
+function isDone({ hold, change: { deletesJob, sets, result } }: Ending): boolean {
+  return deletesJob === true && sets === undefined && result === undefined && hold.keys.group === undefined;
 }
 
-function groupsOf(endings: readonly Ending[]): Group[] {
-  const groups: Group[] = [];
+function batchesOf(endings: readonly Ending[]): Batch[] {
+  const batches: Batch[] = [];
   const add = (some: readonly Ending[], state: State): void => {
     for (const chunk of chunksOf(some, (ending) => sizeOf(ending, state), SPARE_OPERATIONS))
-      groups.push({ endings: chunk, state });
+      batches.push({ endings: chunk, state });
   };
   const others: Ending[] = [];
   for (const run of runsOf(endings)) {
@@ -252,7 +291,7 @@ function groupsOf(endings: readonly Ending[]): Group[] {
       others.filter(({ change }) => (change.result !== undefined) === hasResult),
       'marked',
     );
-  return groups;
+  return batches;
 }
 
 /** Splits endings into runs of jobs that are done, were taken together, and followed each other then. */
@@ -260,12 +299,12 @@ function runsOf(endings: readonly Ending[]): Ending[][] {
   const runs: Ending[][] = [];
   let last: Hold | undefined;
   for (const ending of endings) {
-    const { hold, change } = ending;
+    const { hold } = ending;
     const run = runs.at(-1) ?? [];
     const follows = last?.index !== undefined && last.claim === hold.claim && last.index + 1 === hold.index;
-    if (isDone(change) && follows) run.push(ending);
+    if (isDone(ending) && follows) run.push(ending);
     else runs.push([ending]);
-    last = isDone(change) ? hold : undefined;
+    last = isDone(ending) ? hold : undefined;
   }
   return runs;
 }
@@ -290,9 +329,11 @@ function sizeOf(ending: Ending, state: State): Size {
   const forLink = deletesLink(ending) || isSuccess !== true ? 1 : 0;
   // One is for the `order` key.
   const forJob = state === 'neighbours' ? 1 : 4;
-  const operations =
-    (deletesJob ? forJob : 0) + forLink + sets.length + deletes.filter((key) => key !== undefined).length;
-  const characters = sets.reduce((sum, { value }) => sum + value.length, (operations + 2) * hold.keys.oversized.length);
+  const forGroup = ending.advance?.size ?? { operations: 0, characters: 0 };
+  const own = (deletesJob ? forJob : 0) + forLink + sets.length + deletes.filter((key) => key !== undefined).length;
+  const operations = own + forGroup.operations;
+  const keyCharacters = (own + 2) * hold.keys.oversized.length;
+  const characters = sets.reduce((sum, { value }) => sum + value.length, keyCharacters + forGroup.characters);
   if (result === undefined) return { operations, characters };
   return { operations: operations + 1, characters: 2 * characters + result.json.length };
 }

@@ -108,7 +108,7 @@ export function splitForChains<Job extends NamedJob & NewJob>(
 ): (readonly Job[])[] {
   const chains = [...states.values()].flatMap(({ chain }) => chain?.id ?? []);
   if (chains.length === 0) return [jobs];
-  if (new Set(chains).size < chains.length) return jobs.map((job) => [job]);
+  if (new Set(chains).size < chains.length || jobs[0]?.keys.group !== undefined) return jobs.map((job) => [job]);
   const sizeWithChain = (job: Job): Size => {
     const { id = '', keys, json } = job;
     const size = sizeOf(job);
@@ -139,8 +139,9 @@ async function readOwnJob(call: QueueCall<ProducerDeps>, id: string, readsOld: b
   if (found === undefined) return { revision, isUsed: false };
   // Stored data of early versions has pointers whose job is gone.
   const wanted = [keys.job, keys.dead, ...(readsOld ? [keys.mark, keys.tries] : [])];
-  const [job, dead, mark, tries] = await deps.kv.getMany(wanted, { revision: found.revision, ...deadline.step() });
-  const isUsed = (job ?? dead) !== undefined;
+  const atRevision = { revision: found.revision, ...deadline.step() };
+  const [job, dead, mark, tries] = await deps.kv.getMany(wanted, atRevision);
+  const isUsed = (job ?? dead ?? (keys.parked && (await deps.kv.get(keys.parked, atRevision)))) !== undefined;
   if (!readsOld || !isUsed) return { revision, isUsed };
   return { revision, isUsed, old: { keys, triesRevision: tries?.modRevision ?? 0, isHeld: isHeld(mark, tries) } };
 }

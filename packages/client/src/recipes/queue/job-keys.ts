@@ -5,6 +5,8 @@
  * the lock. The name begins with the job's position (due time, revision, random digits), so the keys under `jobs` sort
  * in the order of delivery.
  *
+ * The name of a job in a group is `POSITION:ID%:GROUP`; see `groups.ts`.
+ *
  * This is a stored format. Jobs that early versions stored have only the kinds `jobs`, `marks`, `tries` and `dead`, and
  * those versions left other kinds behind. So nothing may rely on the others being there, or having been cleaned up.
  */
@@ -16,8 +18,12 @@ export interface JobKeys {
   readonly name: string;
   /** The id that `add` was given, or else the name. */
   readonly id: string;
+  /** The group that `add` was given. */
+  readonly group: string | undefined;
   /** Holds the value as JSON. */
   readonly job: string;
+  /** Holds the value instead of `job`, while an earlier job of its group exists. */
+  readonly parked: string | undefined;
   /**
    * Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. In a
    * backoff, it can hold `{ error, time }` as JSON.
@@ -36,8 +42,8 @@ export interface JobKeys {
   /** Tells later producers the time in this job's position; see `adder.ts`. Only some jobs have one. */
   readonly order: string | undefined;
   /** The prefix of the `job` keys that share this `order` key. Undefined if the job was added alone. */
-  readonly group: string | undefined;
-  /** Holds the name of a job that `add` was given an id for. */
+  readonly batch: string | undefined;
+  /** Holds the name of a job that `add` was given an id or a group for. */
   readonly pointer: string | undefined;
   /** Holds what the running attempt has reported, as JSON. It has the worker's lease. */
   readonly progress: string;
@@ -48,15 +54,16 @@ export interface JobKeys {
 }
 
 /** How a job that no worker holds is stored. `oversized` is a dead letter whose value has stayed in `job`. */
-type StoredState = 'waiting' | 'delayed' | 'dead' | 'oversized';
-type KeyKind = Exclude<keyof JobKeys, 'name' | 'id' | 'group'>;
+type StoredState = 'waiting' | 'parked' | 'delayed' | 'dead' | 'oversized';
+type KeyKind = Exclude<keyof JobKeys, 'name' | 'id' | 'group' | 'batch'>;
 
-const anyState: readonly StoredState[] = ['waiting', 'delayed', 'dead', 'oversized'];
+const anyState: readonly StoredState[] = ['waiting', 'parked', 'delayed', 'dead', 'oversized'];
 
 /** In which states a key goes with its job. `id`: in all, unless another job takes over the id. */
 const deletedIn: Readonly<Record<KeyKind, readonly (StoredState | 'id')[]>> = {
   job: ['waiting', 'delayed', 'oversized'],
   dead: ['dead', 'oversized'],
+  parked: ['parked'],
   mark: ['delayed', 'oversized'],
   tries: ['waiting', 'delayed'],
   oversized: ['oversized'],
@@ -119,26 +126,36 @@ export const PRIORITY_MS = 5 * 365 * 86_400_000;
 /** No escaped id begins like these. They share the folder `ids`, because a stored role may have one grant for each folder. */
 const LINK = '%L';
 const CHAIN = '%C';
-const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+))?$/s;
+/** Workers of 0.6.0 delete each key in `options` that has no job of the same name. */
+const GROUP_OPTIONS = '%O';
+/** Between a group and the rest of a name. No escaped name contains it. */
+const SEPARATOR = '%:';
+const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+?)(?:%:(.+))?)?$/s;
+const parkedName = /^~(.+?)%:(.+)$/s;
 /** Jobs that follow each other often have the same time. */
 let last = { time: '', orderName: '' };
 
-export function keysOf(prefix: string, name: string): JobKeys {
-  const [, time, rest, index = ALONE, escapedId] = ownName.exec(name) ?? [];
+/** @param stored the last part of one of the job's keys */
+export function keysOf(prefix: string, stored: string): JobKeys {
+  const name = stored.startsWith('~') ? stored.replace(parkedName, `$2${SEPARATOR}$1`) : stored;
+  const [, time, rest, index = ALONE, escapedId, escapedGroup] = ownName.exec(name) ?? [];
+  const group = escapedGroup && unescapeName(escapedGroup);
   if (time !== undefined && time !== last.time) last = { time, orderName: orderName(Number.parseInt(time, 36)) };
   return {
     name,
     id: escapedId === undefined ? name : unescapeName(escapedId),
+    group,
     job: queueKey(prefix, 'jobs', name),
+    parked: group && parkedPrefix(prefix, group) + name.slice(0, name.indexOf(SEPARATOR)),
     mark: queueKey(prefix, 'marks', name),
     tries: queueKey(prefix, 'tries', name),
     uncounted: queueKey(prefix, 'uncounted', name),
-    options: queueKey(prefix, 'options', name),
+    options: group ? queueKey(prefix, 'ids', GROUP_OPTIONS + escapedId) : queueKey(prefix, 'options', name),
     dead: queueKey(prefix, 'dead', name),
     oversized: queueKey(prefix, 'oversized', name),
     // The time counts down, so that the latest one is the first key.
-    order: time && queueKey(prefix, 'order', `${last.orderName}${rest}`),
-    group: index === ALONE ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
+    order: time && queueKey(prefix, 'order', `${last.orderName}${rest}${group ? `${index}:` : ''}`),
+    batch: index === ALONE || group ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
     progress: queueKey(prefix, 'progress', name),
     result: queueKey(prefix, 'results', escapedId ?? name),
@@ -146,7 +163,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
   };
 }
 
-/** The keys to delete with a job that is in one of these states. By default, the first two are `job` and `dead`. */
+/** The keys to delete with a job that is in one of these states. By default, the first two are `job` and `dead`, and `parked` follows them. */
 export function keysToDelete(keys: JobKeys, states: readonly (StoredState | 'id')[] = anyState): string[] {
   const wanted = states.filter((state) => state !== 'id' || keys.pointer !== undefined);
   const kinds = keyKinds.filter((kind) => deletedIn[kind].some((state) => wanted.includes(state)));
@@ -154,9 +171,10 @@ export function keysToDelete(keys: JobKeys, states: readonly (StoredState | 'id'
 }
 
 /** The name of a new job. */
-export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined): string {
+export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined, group?: string): string {
   const random = randomDigits(chance, CHANCE_DIGITS);
   const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, REVISION_DIGITS)}${random}${digits(index, ALONE.length)}`;
+  if (group !== undefined) return `${position}:${escapeName(id ?? position)}${SEPARATOR}${escapeName(group)}`;
   return id === undefined ? position : `${position}:${escapeName(id)}`;
 }
 
@@ -191,6 +209,16 @@ export function linkOf(prefix: string, id: string): string {
 /** Holds the chain that began with this id. */
 export function chainKey(prefix: string, id: string): string {
   return queueKey(prefix, 'ids', CHAIN + escapeName(id));
+}
+
+/** Holds the name of the group's first job. */
+export function groupKey(prefix: string, group: string): string {
+  return queueKey(prefix, 'groups', escapeName(group));
+}
+
+/** Of the {@link JobKeys.parked} keys of a group. Their names sort after those in `jobs`, so one cursor serves both. */
+export function parkedPrefix(prefix: string, group: string): string {
+  return queueKey(prefix, 'parked', `~${escapeName(group)}${SEPARATOR}`);
 }
 
 /** The queue is paused while this key exists. With one part less, that of a queue `Q/jobs` would be a job of `Q`. */
@@ -238,6 +266,11 @@ function numberIn(row: KeyValue | undefined, field: string): number | undefined 
 export function timeOfOrder(name: string): number {
   const [, countdown] = ownName.exec(name + ALONE) ?? [];
   return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
+}
+
+/** The time with which a name begins. One that was written by hand may have none. */
+export function timeIn(name: string): number | undefined {
+  return /^[0-9][0-9a-z]{8}/.test(name) ? Number.parseInt(name.slice(0, TIME_DIGITS), 36) : undefined;
 }
 
 /** How the names of jobs with this time begin. */

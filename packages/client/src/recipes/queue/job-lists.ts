@@ -20,7 +20,7 @@ import { jsonOrText, letterOf } from './stored-values.js';
 
 /** How many jobs a queue has in each state. */
 export interface QueueCounts {
-  /** Available to workers. */
+  /** Available to workers, or behind an earlier job of their group. */
   readonly waiting: number;
   /** Waiting for their delay to end, or for their next attempt. */
   readonly delayed: number;
@@ -41,6 +41,8 @@ export interface JobInfo<T = unknown> {
   readonly state: JobState;
   /** What was passed to `add`. */
   readonly value: T;
+  /** The `group` that `add` was given, if any. */
+  readonly group?: string;
   /** From 0 to 9; higher ones come first. */
   readonly priority: number;
   /** When a delayed job becomes available, or when any other first did. Missing if its key was written by hand. */
@@ -71,7 +73,7 @@ export interface JobListOptions extends CallOptions {
 
 /** The result of a queue's `list`. */
 export interface JobPage<T = unknown> {
-  /** In the order of delivery. */
+  /** In the order of delivery. Jobs that wait behind another of their group come last, sorted by group. */
   readonly jobs: readonly JobInfo<T>[];
   /** Pass it to `list` for the next page. Undefined on the last. */
   readonly cursor: string | undefined;
@@ -92,8 +94,9 @@ export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCount
   const revision = await revisionOf(call);
   const count = async (kind: QueuePart): Promise<number> =>
     deps.countShallow({ prefix: queueKey(prefix, kind), revision, ...deadline.step() });
-  const [jobs, marks, active, dead, oversized] = await Promise.all([
+  const [jobs, parked, marks, active, dead, oversized] = await Promise.all([
     count('jobs'),
+    count('parked'),
     count('marks'),
     heldJobs(call, revision),
     count('dead'),
@@ -102,7 +105,7 @@ export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCount
   // Keys that were deleted by hand can leave others behind.
   const marked = Math.min(jobs, marks);
   const held = Math.min(marked, active.length);
-  return { waiting: jobs - marked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
+  return { waiting: jobs - marked + parked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
 }
 
 export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
@@ -145,10 +148,12 @@ export async function listJobs<T>(
 ): Promise<JobPage<T>> {
   const { limit = PAGE_JOBS, cursor = '' } = options;
   const revision = await revisionOf(call);
+  const search = new JobSearch(readerAt(call, revision), call.prefix);
   const found =
     state === 'active'
       ? (await heldJobs(call, revision)).filter(({ name }) => name > cursor).sort((a, b) => (a.name < b.name ? -1 : 1))
-      : await new JobSearch(readerAt(call, revision), call.prefix)[state](limit + 1, `${cursor}\0`);
+      : await search[state](limit + 1, `${cursor}\0`);
+  if (state === 'waiting') found.push(...(await search.parked(limit + 1 - found.length, `${cursor}\0`)));
   const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue)));
   return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
 }
@@ -197,16 +202,21 @@ async function infoOf<T>(
   const { deps, prefix, deadline } = call;
   const keys = keysOf(prefix, name);
   const wanted = [keys.job, keys.dead, keys.mark, keys.tries, keys.uncounted, keys.options];
-  const [job, dead, mark, tries, uncounted, options] = await deps.kv.getMany(wanted, { revision, ...deadline.step() });
+  if (keys.parked !== undefined) wanted.push(keys.parked);
+  const [job, dead, mark, tries, uncounted, options, parked] = await deps.kv.getMany(wanted, {
+    revision,
+    ...deadline.step(),
+  });
   const letter = dead && letterOf(dead.text());
-  const json = letter?.json ?? job?.text();
+  const json = letter?.json ?? (job ?? parked)?.text();
   if (json === undefined) return undefined;
-  const { priority, dueAtMs } = placeOf(name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
+  const { priority, dueAtMs } = placeOf(keys.name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
   const failure = letter ?? (mark && letterOf(mark.text()));
   const [progress] = isHeld(mark, tries)
     ? await deps.kv.getMany([keys.progress], { revision, ...deadline.step() })
     : [];
   const details = {
+    group: keys.group,
     dueAtMs: expiresAtMs ?? dueAtMs,
     attemptsMade: letter ? undefined : triesOf(tries, uncounted).counted,
     ...ownOptionsOf(options),

@@ -21,7 +21,7 @@ function queueOf(length: number, free: readonly number[], together: number) {
   const within = ({ start, end }: KeyRange) => {
     cost.requests += 1;
     const folder = start.slice(0, start.indexOf('/') + 1);
-    const [from, to] = [rankOf(folder, start), rankOf(folder, end)];
+    const [from, to] = [rankOf(folder, start), folder === 'parked/' ? 0 : rankOf(folder, end)];
     return { folder, from, to, missing: folder === 'jobs/' ? [] : free.filter((at) => at >= from && at < to) };
   };
   const list = async (range: KeyRange, limit: number) => {

@@ -5,7 +5,7 @@
  * compared page by page, and a long run of marked jobs is skipped by a binary search over the counts of both.
  */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
-import { digits, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeName } from './job-keys.js';
+import { digits, keysOf, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeIn, timeName } from './job-keys.js';
 import { endOf } from './queue-prefix.js';
 
 export interface KeyRange {
@@ -33,6 +33,8 @@ const PAGE_ROWS_MIN = 32;
 const PAGE_ROWS_MAX = 1_000;
 /** After this many marked jobs in a row, counting finds the next free one sooner than listing. */
 const MARKED_MAX = 4_000;
+const PARKED_PAGE_ROWS = 64;
+const PARKED_PAGES_MAX = 250;
 
 /** All methods find jobs in the order of delivery, from the name `from` on, and before the name `to`. */
 export class JobSearch {
@@ -63,6 +65,11 @@ export class JobSearch {
     return found.slice(0, limit);
   }
 
+  /** The jobs behind the heads of their groups. */
+  parked(limit: number, from = ''): Promise<Found[]> {
+    return this.#first('parked', limit, from, () => true);
+  }
+
   /** The marks with a time to live. */
   delayed(limit: number, from = ''): Promise<Found[]> {
     return this.#first('marks', limit, from, ({ expiresAtMs }) => expiresAtMs !== undefined);
@@ -72,9 +79,9 @@ export class JobSearch {
     return this.#first('dead', limit, from, () => true);
   }
 
-  /** The oldest waiting job is the first of its priority. 0 if none is waiting. */
+  /** The oldest waiting job is the first of its priority, or the first parked one of its group. 0 if none is waiting. */
   async oldestWaitingMs(nowMs: number): Promise<number> {
-    let ageMs = 0;
+    let ageMs = nowMs - (await this.#oldestParkedMs(nowMs));
     for (let from = ''; from < timeName(nowMs); ) {
       const [first] = await this.waiting(1, from, timeName(nowMs));
       if (first === undefined) break;
@@ -83,6 +90,18 @@ export class JobSearch {
       from = dueAtMs === undefined ? `${first.name}\0` : timeName(priorityEndMs(priority, nowMs) + 1);
     }
     return ageMs;
+  }
+
+  /** There is no index by age, so with many large groups this sees only some. */
+  async #oldestParkedMs(nowMs: number): Promise<number> {
+    let oldestMs = nowMs;
+    for (let from: string | undefined = '', pages = 0; from !== undefined && pages < PARKED_PAGES_MAX; pages += 1) {
+      const { rows, next } = await this.#page('parked', PARKED_PAGE_ROWS, from);
+      for (const { name } of rows) oldestMs = Math.min(oldestMs, timeIn(keysOf(this.#prefix, name).name) ?? nowMs);
+      // Skips the rest of the last group.
+      from = next?.replace(/%:.*/s, '%;');
+    }
+    return oldestMs;
   }
 
   async #first(part: QueuePart, limit: number, from: string, isWanted: (row: Found) => boolean): Promise<Found[]> {

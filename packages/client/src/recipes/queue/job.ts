@@ -44,6 +44,8 @@ const retryNames: ReadonlySet<string> = new Set(['delay', 'error', 'signal', 'ti
 const NO_REASON = 'the worker called retry() without giving a reason';
 /** The rest of a transaction is room for the keys. */
 const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
+/** The letter of a job in a group always has the value, so that the group can go on. A character takes up to six bytes. */
+const GROUP_REASON_CHARS_MAX = 100_000;
 export const RESULT_BYTES_MAX = 1024 * 1024;
 
 /** A job that this program is working on. */
@@ -52,6 +54,8 @@ export class Job<T = unknown> {
   readonly id: string;
   /** What was passed to `add`. Its type is not checked. */
   readonly value: T;
+  /** The `group` that `add` was given, if any. */
+  readonly group: string | undefined;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   readonly #parts: JobParts<T>;
@@ -59,6 +63,7 @@ export class Job<T = unknown> {
   constructor(parts: JobParts<T>, attempt = parts.hold.attempt) {
     this.id = parts.hold.keys.id;
     this.value = parts.value;
+    this.group = parts.hold.keys.group;
     this.attempt = attempt;
     this.#parts = parts;
   }
@@ -135,12 +140,13 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Makes the job a dead letter, without further attempts. Text is stored as it is, unless there is no room. A replaced job
-   * is deleted instead, as in `retry`.
+   * Makes the job a dead letter, without further attempts. Text is stored as it is, unless there is no room, or in a
+   * group above 100,000 characters. A replaced job is deleted instead, as in `retry`.
    */
   async bury(error: unknown, options: CallOptions = {}): Promise<void> {
     checkCallOptions(options);
-    const reason = typeof error === 'string' ? error : reasonOf(error);
+    const charsMax = this.group === undefined ? undefined : GROUP_REASON_CHARS_MAX;
+    const reason = typeof error === 'string' ? error.slice(0, charsMax) : reasonOf(error);
     await this.#end(() => burying(this.#parts, reason, stackOf(error)), options);
   }
 
@@ -256,16 +262,16 @@ function failureFields({ deps }: JobParts<unknown>, error: string, stack?: strin
 }
 
 function letterChange({ hold, isJson }: JobParts<unknown>, rest: string, room?: string): Change {
-  const { mark, tries, uncounted, dead, oversized, order, group } = hold.keys;
+  const { mark, tries, uncounted, dead, oversized, order, batch, group } = hold.keys;
   // From the stored text, because the job may have changed its `value`.
   const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},${rest}}`;
-  if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
+  if (toBytes('value', letter).length <= LETTER_BYTES_MAX || group !== undefined) {
     return { sets: [{ key: dead, value: letter }], deletes: [uncounted, room], deletesJob: true };
   }
   // See "The largest jobs" in `README.md`.
   const flags = [mark, oversized].map((key) => ({ key, value: '' }));
   return {
     sets: [{ key: dead, value: `{${rest}}` }, ...flags],
-    deletes: [tries, uncounted, room, group === undefined ? order : undefined],
+    deletes: [tries, uncounted, room, batch === undefined ? order : undefined],
   };
 }

@@ -1,9 +1,9 @@
 /**
- * The options for adding a job, such as `delay`, `priority` and `id`, and their validation before anything is sent. All
- * functions throw INVALID_ARGUMENT.
+ * The options for adding a job, such as `delay`, `priority` and `id`, and their validation before anything is sent. The
+ * checks throw INVALID_ARGUMENT, unless they say otherwise.
  */
 import { toBytes } from '../../base/bytes.js';
-import { invalidArgument } from '../../base/errors.js';
+import { ClientError, invalidArgument } from '../../base/errors.js';
 import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount } from '../recipe.js';
 import { type OwnOptions, PRIORITY_MAX } from './job-keys.js';
@@ -24,6 +24,11 @@ export interface AddOptions extends JobOptions, CallOptions {
   readonly delay?: Duration | undefined;
   /** The job's id, up to 512 bytes. Nothing is added while this id stands for a job or dead letter. */
   readonly id?: string | undefined;
+  /**
+   * Such as a tenant, up to 256 bytes. Jobs of one group run one at a time, in the order of adding, and groups take turns.
+   * Not with `delay`, `priority`, `replace`, or a value above 256 KiB.
+   */
+  readonly group?: string | undefined;
   /** Called for each job that was not added because of its id, just before the call or the commit resolves. */
   readonly onDuplicate?: ((id: string) => void) | undefined;
 }
@@ -54,6 +59,7 @@ export interface NewJob {
 export interface JobSettings {
   readonly delayMs: number | undefined;
   readonly priority: number;
+  readonly group: string | undefined;
   /** The value of the `options` key, if one is needed. */
   readonly own: string | undefined;
   readonly onDuplicate: AddOptions['onDuplicate'];
@@ -61,9 +67,12 @@ export interface JobSettings {
 }
 
 export const jobOptionNames = ['priority', 'attempts', 'backoff', 'signal', 'timeoutMs'] as const;
-export const addNames: ReadonlySet<string> = new Set([...jobOptionNames, 'delay', 'id', 'onDuplicate']);
+export const addNames: ReadonlySet<string> = new Set([...jobOptionNames, 'delay', 'id', 'group', 'onDuplicate']);
 export const addOneNames: ReadonlySet<string> = new Set([...addNames, 'replace']);
 const ID_BYTES_MAX = 512;
+const GROUP_BYTES_MAX = 256;
+/** The transaction that adds such a job has its value twice, and one that moves it can also have a dead letter. */
+const GROUP_JOB_BYTES_MAX = 256 * 1024;
 
 export function settingsOf(options: Omit<AddOneOptions, 'id'> & { readonly id?: unknown }): JobSettings {
   const { delay, onDuplicate, replace = false } = options;
@@ -74,13 +83,21 @@ export function settingsOf(options: Omit<AddOneOptions, 'id'> & { readonly id?: 
     throw invalidArgument('onDuplicate', `onDuplicate is of type ${typeof onDuplicate}; allowed: a function`);
   }
   const own = attempts === undefined && backoff === undefined ? undefined : JSON.stringify({ attempts, backoff });
-  return {
-    delayMs: delay === undefined ? undefined : durationMs('delay', delay, 0) || undefined,
-    priority,
-    own,
-    onDuplicate,
-    replaces: replace,
-  };
+  const delayMs = delay === undefined ? undefined : durationMs('delay', delay, 0) || undefined;
+  const group = options.group === undefined ? undefined : checkId(options.group, 'group', GROUP_BYTES_MAX);
+  const other = group && ((delayMs && 'delay') || (priority && 'priority') || (replace && 'replace'));
+  if (other) throw invalidArgument(other, `${other} would change the order of a group; leave out ${other} or group`);
+  return { delayMs, priority, group, own, onDuplicate, replaces: replace };
+}
+
+/** Throws REQUEST_TOO_LARGE. */
+export function checkGroupJob({ json }: NewJob): void {
+  if (json.length > GROUP_JOB_BYTES_MAX) throw tooLarge(json, `${GROUP_JOB_BYTES_MAX} bytes in a group`);
+}
+
+export function tooLarge(json: Uint8Array, limit: string): ClientError {
+  const message = `the job has ${json.length} bytes as JSON; allowed: up to ${limit}. Store the data elsewhere, and add a job that refers to it`;
+  return new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 
 export function checkJobOptions({

@@ -11,7 +11,10 @@ import type { Deadline } from './deadline.js';
 
 /** Enough to add and count jobs. A node has this much, too, for its HTTP routes. */
 export interface ProducerDeps
-  extends Omit<RecipeDeps, 'kv' | 'leaseForJobs' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded'> {
+  extends Omit<
+    RecipeDeps,
+    'kv' | 'leaseForJobs' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded' | 'owner'
+  > {
   readonly kv: Pick<RecipeDeps['kv'], 'get' | 'getMany' | 'list' | 'count' | 'set' | 'txn'>;
 }
 

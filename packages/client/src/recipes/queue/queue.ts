@@ -5,13 +5,13 @@
  * Start with `README.md` in this folder, which follows a job through those files.
  */
 import { checkOptions } from '../../base/call-options-check.js';
+import { Deferred } from '../../base/deferred.js';
 import { invalidArgument } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
 import { hideFromTraces, traceMethods } from '../../base/spans.js';
 import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
-import { Adder } from './adder.js';
 import { removeJob } from './chains.js';
 import { checkClearState, clearJobs, type ClearState } from './clear.js';
 import {
@@ -48,6 +48,7 @@ import {
   type NewJob,
   settingsOf,
 } from './new-job.js';
+import { type Parts, partsOf } from './queue-parts.js';
 import { type QueueCall, withPrefix } from './queue-prefix.js';
 import { checkRate } from './rate.js';
 import {
@@ -65,12 +66,10 @@ import { jsonOrText } from './stored-values.js';
 import { Taker } from './taker.js';
 import { Ticker } from './ticker.js';
 import { tracedMethods } from './traced-methods.js';
+import { WaitingCall } from './waiting-call.js';
 import { Consumer, type QueueOptions, type Rules, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
 
 export type { QueueOptions, TakeOptions, WorkOptions };
-
-/** For how many queues a client remembers its {@link Parts}. */
-const REMEMBERED_MAX = 256;
 
 /** Jobs with JSON values of the type `T`, and results of the type `Result`. Neither is checked at runtime. Each job runs at least once. */
 export class Queue<T = unknown, Result = unknown> {
@@ -95,7 +94,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Adds a job. Its value is stored as JSON. Resolves with the job's id. Calls that are not awaited keep their order, except
-   * that those with `timeoutMs` and those without can overtake each other.
+   * that those with `timeoutMs` and those without can overtake each other, as can those with a `group` and those without.
    */
   add(value: T, options?: AddOneOptions): Promise<string>;
   async add(value: T, options: AddOneOptions = {}, third?: unknown): Promise<string> {
@@ -129,7 +128,7 @@ export class Queue<T = unknown, Result = unknown> {
    * Adds a job if the current branch of a transaction commits, and resolves with its id. The transaction's `results`
    * have no entry for it. The queue needs the keyspace of the transaction and, if that is sharded, its tag. Await this
    * call, or `commit()` rejects. The job gets its place now, and its `delay` begins at the commit. One branch cannot add an
-   * id twice.
+   * id twice, nor a further job to a group whose first one has an `id`.
    * @example
    * const txn = kv.txn().json.set('orders/7', order);
    * await emails.addTo(txn, { to: order.email });
@@ -138,8 +137,10 @@ export class Queue<T = unknown, Result = unknown> {
   async addTo(txn: Txn, value: T, options: AddOptions = {}): Promise<string> {
     checkOptions(options, addNames);
     const job = this.#newJob(value, options.id);
-    // Not the shared one, so that closing a view ends its reads.
-    return new Adder(this.#deps, this.#name).addTo(txn, job, settingsOf(options), new Deadline(this.#deps, options));
+    const deadline = new Deadline(this.#deps, options);
+    const inTurn = (id: string): Promise<void> => this.#after(this.#parts.adder.ids.writesOf(id), deadline);
+    const caller = { deadline, closer: this.#deps.view?.closer, inTurn };
+    return this.#parts.txnAdder.add(txn, job, settingsOf(options), caller);
   }
 
   /**
@@ -188,9 +189,10 @@ export class Queue<T = unknown, Result = unknown> {
    */
   async work(run: (job: Job<T>) => Result | PromiseLike<Result>, options: WorkOptions = {}): Promise<void> {
     const [deps, name, rules] = [this.#deps, this.#name, this.#rules];
-    const ticker = new Ticker(deps, name, new Adder(deps, name));
+    const ticker = new Ticker(deps, name);
     const rate = options?.rate === undefined ? undefined : checkRate(options.rate);
-    const taker = rate === undefined ? this.#parts.taker : new Taker(deps, name, rules.timeoutMs, rate);
+    const taker =
+      rate === undefined ? this.#parts.taker : new Taker(deps, name, rules.timeoutMs, this.#parts.repair, rate);
     return new Consumer<T>(deps, taker, rules).work(run, options, [(signal) => ticker.run(signal)]);
   }
 
@@ -209,7 +211,9 @@ export class Queue<T = unknown, Result = unknown> {
   /** Like `result`, but resolves with the stored JSON, which has all digits of a 64-bit number. Empty for undefined. */
   async resultJson(id: string, options: CallOptions = {}): Promise<string> {
     checkCallOptions(options);
-    return waitForResult(waiterDeps(this.#deps), this.#name, checkId(id), new Deadline(this.#deps, options));
+    const deadline = new Deadline(this.#deps, options);
+    await this.#after(this.#parts.adder.ids.writesOf(checkId(id)), deadline);
+    return waitForResult(waiterDeps(this.#deps), this.#name, id, deadline);
   }
 
   /**
@@ -219,7 +223,9 @@ export class Queue<T = unknown, Result = unknown> {
    * for await (const percent of uploads.progress<number>(id)) console.log(`${percent} %`);
    */
   progress<Value = unknown>(id: string, options: CallOptions = {}): AsyncGenerator<Value, undefined, undefined> {
-    return followProgress(waiterDeps(this.#deps), this.#name, id, options);
+    const earlier = this.#parts.adder.ids.writesOf(id);
+    const inTurn = (deadline: Deadline): Promise<void> => this.#after(earlier, deadline);
+    return followProgress(waiterDeps(this.#deps), this.#name, id, options, inTurn);
   }
 
   /** Stops all workers from taking jobs, until `resume`. Running jobs go on, and jobs can still be added. */
@@ -252,8 +258,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /** Reads a job or dead letter without taking it. Undefined if there is none with this id, as after it is done. */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<T> | undefined> {
-    checkId(id);
-    return this.#call(options, (call) => getJob<T>(call, id));
+    return this.#callWithId(id, 'read', options, (call) => getJob<T>(call, id));
   }
 
   /** Reads one page of the jobs in a state, without taking them. */
@@ -273,8 +278,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /** `remove` for the command, which says why it has failed. @internal */
   async tryRemove(id: string, options: CallOptions = {}): Promise<Removal> {
-    checkId(id);
-    return this.#call(options, (call) => removeJob(call, id));
+    return this.#callWithId(id, 'write', options, (call) => removeJob(call, id));
   }
 
   /**
@@ -288,8 +292,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /** Ends the delay or backoff of a job, so that it waits like the others. False if no delayed job has this id. */
   async runNow(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkId(id);
-    return this.#call(options, (call) => runJobNow(call, id));
+    return this.#callWithId(id, 'write', options, (call) => runJobNow(call, id));
   }
 
   /** Reads all jobs that are no longer retried, in the order of delivery. For pages, use `list('dead')`. */
@@ -299,13 +302,12 @@ export class Queue<T = unknown, Result = unknown> {
 
   /** Returns a dead letter to the queue, and resets its attempt count. False if no dead letter has this id. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkId(id);
-    return this.#call(options, (call) => retryLetter(call, id));
+    return this.#callWithId(id, 'write', options, (call) => retryLetter(call, id));
   }
 
   /** Retries all dead letters that exist now, and resolves with their number. Not atomic. */
   retryAll(options: CallOptions = {}): Promise<number> {
-    return this.#call(options, retryAllLetters);
+    return this.#call(options, (call) => retryAllLetters(call, (id) => retryLetter(call, id)));
   }
 
   /**
@@ -323,6 +325,31 @@ export class Queue<T = unknown, Result = unknown> {
     return withPrefix(this.#deps, this.#name, new Deadline(this.#deps, options), use);
   }
 
+  async #callWithId<Answer>(
+    id: string,
+    kind: 'read' | 'write',
+    options: CallOptions,
+    use: (call: QueueCall) => Promise<Answer>,
+  ): Promise<Answer> {
+    checkId(id);
+    checkCallOptions(options);
+    const [deadline, ended] = [new Deadline(this.#deps, options), new Deferred<void>()];
+    try {
+      await this.#after(this.#parts.adder.ids.enter([id], kind, ended.promise), deadline);
+      return await withPrefix(this.#deps, this.#name, deadline, use);
+    } finally {
+      ended.resolve();
+    }
+  }
+
+  /** Waits for earlier calls with the same id. */
+  async #after(earlier: Promise<unknown> | undefined, deadline: Deadline): Promise<void> {
+    if (earlier === undefined) return;
+    const call = new WaitingCall<void>(this.#deps, deadline, this.#deps.view?.closer);
+    void earlier.then(() => call.succeed());
+    return call.result;
+  }
+
   #add(jobs: readonly NewJob[], options: Parameters<typeof settingsOf>[0]): Promise<string[]> {
     const deps = this.#deps;
     return this.#parts.adder.add(jobs, settingsOf(options), new Deadline(deps, options), deps.view?.closer);
@@ -334,43 +361,4 @@ export class Queue<T = unknown, Result = unknown> {
       id: id === undefined ? undefined : checkId(id),
     };
   }
-}
-
-/** What all `Queue` objects of a client with the same name and timeout share, so that `kv.queue(name)` is cheap. */
-interface Parts {
-  readonly adder: Adder;
-  readonly taker: Taker;
-}
-
-/** For each owner, with the most recently used queue last. Forgetting one only costs speed. */
-type Remembered<Value> = WeakMap<object, Map<string, Value>>;
-const partsOfKvs: Remembered<Parts> = new WeakMap();
-const addersOfViews: Remembered<Adder> = new WeakMap();
-
-function partsOf(deps: RecipeDeps, name: string, timeoutMs: number): Parts {
-  const create = (): Parts => ({ adder: adderOf(deps, name), taker: new Taker(deps, name, timeoutMs) });
-  return recall(partsOfKvs, deps, `${name}/${timeoutMs}`, create);
-}
-
-/** Views of the same keys share one, so that their jobs share writes, and need no read first. */
-function adderOf(deps: RecipeDeps, name: string): Adder {
-  const { view, prefix } = deps;
-  if (view === undefined) return new Adder(deps, name);
-  return recall(
-    addersOfViews,
-    view.owner,
-    `${prefix.prefix('').join()}/${name}`,
-    () => new Adder(view.lasting(), name),
-  );
-}
-
-function recall<Value>(remembered: Remembered<Value>, owner: object, key: string, create: () => Value): Value {
-  const queues = remembered.get(owner) ?? new Map<string, Value>();
-  remembered.set(owner, queues);
-  const value = queues.get(key) ?? create();
-  queues.delete(key);
-  queues.set(key, value);
-  const [oldest = key] = queues.keys();
-  if (queues.size > REMEMBERED_MAX) queues.delete(oldest);
-  return value;
 }

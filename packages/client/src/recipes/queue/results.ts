@@ -5,6 +5,8 @@
  * `jobs` is deleted, it reads the outcome at the revision of that deletion (an MVCC snapshot read). So it gets the
  * result even if that has expired since, or if the id was added again.
  *
+ * A parked job is deleted when it becomes the head of its group. The id then leads to its new name.
+ *
  * If the job was replaced, the caller goes on waiting for the replacement: the job that has the id now, or the
  * successor in its chain (`chains.ts`).
  */
@@ -32,7 +34,7 @@ export interface WaiterDeps extends ProducerDeps {
 /** The keys of an id at one revision. */
 interface Look extends Record<'dead' | 'result' | 'progress', KeyValue | undefined> {
   /** Not its value, which thousands of callers would keep in memory while they wait. */
-  readonly job: { readonly bytes: number } | undefined;
+  readonly job: { readonly key: string; readonly bytes: number } | undefined;
   readonly revision: number;
   readonly keys: JobKeys | undefined;
 }
@@ -70,6 +72,7 @@ export function followProgress<Value>(
   name: string,
   id: string,
   options: CallOptions,
+  inTurn: (deadline: Deadline) => Promise<void>,
 ): AsyncGenerator<Value, undefined, undefined> {
   const stop = new AbortController();
   let hasReturned = false;
@@ -80,6 +83,7 @@ export function followProgress<Value>(
     const stopListening = signal && deps.aborts.listen(signal, () => stop.abort(signal.reason));
     let last: string | undefined;
     try {
+      await inTurn(deadline);
       for await (const { job, progress } of looksAt(deps, name, checkId(id), deadline, true)) {
         if (job === undefined || progress === undefined || progress.text() === last) continue;
         last = progress.text();
@@ -148,7 +152,7 @@ async function* looksAt(
       if (keys === undefined || job === undefined || dead !== undefined) return undefined;
       if (history !== deps.history()) continue;
       const others = [job.bytes > LARGE_JOB_BYTES ? keys.dead : [], withProgress ? keys.progress : []];
-      const changed = await firstChange(call, [keys.job, ...others.flat()], keys.dead, revision);
+      const changed = await firstChange(call, [job.key, ...others.flat()], keys.dead, revision);
       // A slow reader of the progress skips to the latest.
       if (!withProgress) changedAt = changed;
     } catch (error) {
@@ -177,10 +181,10 @@ async function lookAt(
   const known = last?.keys?.name === keys?.name ? last?.job : undefined;
   const getJob = async (): Promise<Look['job']> => {
     if (keys === undefined || known === undefined || known.bytes <= rereadBytesMax) {
-      const row = await get(keys?.job);
-      return row && { bytes: row.value.length };
+      const row = (await get(keys?.job)) ?? (await get(keys?.parked));
+      return row && { key: row.keyText(), bytes: row.value.length };
     }
-    const range = { prefix, start: keys.job, end: `${keys.job}\0`, revision };
+    const range = { prefix, start: known.key, end: `${known.key}\0`, revision };
     return (await deps.kv.count({ ...range, ...deadline.step() })) === 0 ? undefined : known;
   };
   const [job, dead, result, progress] = await Promise.all([

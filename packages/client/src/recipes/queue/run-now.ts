@@ -3,7 +3,7 @@
  *
  * Deleting the mark that delays the job is not enough. Its key sorts by the time when it was due, so in a busy queue it
  * would still wait until then. So the job is rewritten under the name of a job that is due now, and the key `ids/ID`
- * keeps its id valid. A job in a backoff keeps its name and position. So does one that cannot be rewritten, because it
+ * keeps its id valid. A job in a backoff or a group keeps its name and position. So does one that cannot be rewritten, because it
  * fills a request or there is no room.
  */
 import { wallMs } from '../recipe.js';
@@ -29,7 +29,8 @@ export async function runJobNow(call: QueueCall<ProducerDeps>, id: string): Prom
     const txn = deps.kv.txn();
     // The delay may have ended since, and the mark be that of a worker.
     txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0).delete(keys.mark);
-    const moved = mayMove && tries === undefined ? keysDueNow(call, keys, mark.expiresAtMs, revision) : undefined;
+    const moved =
+      mayMove && (tries ?? keys.group) === undefined ? keysDueNow(call, keys, mark.expiresAtMs, revision) : undefined;
     if (moved?.pointer !== undefined) {
       txn.delete(keys.job).set(moved.pointer, moved.name).set(moved.job, job.value);
       if (options !== undefined) txn.delete(keys.options).set(moved.options, options.value);

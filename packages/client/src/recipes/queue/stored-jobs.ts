@@ -4,6 +4,7 @@
  */
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
+import { readAdvances, writeAdvance } from './groups.js';
 import { type JobKeys, keysOf, keysToDelete, pointerOf } from './job-keys.js';
 import { commitRemoval } from './order-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
@@ -51,9 +52,11 @@ export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string): P
     // `runNow` and `replace` can give a job its first pointer.
     txn.if(pointerOf(call.prefix, id), 'modRevision', '=', pointer?.modRevision ?? 0);
     if (pointer !== undefined) txn.delete(pointer.key).delete(keys.result);
+    const [advance] = keys.group === undefined ? [] : await readAdvances(call, [keys]);
+    if (advance?.revision) writeAdvance(txn, advance);
     const { succeeded, results, cleanUp } = await commitRemoval(kv, txn, [keys], deadline);
     await cleanUp;
-    if (succeeded)
-      return (results.slice(0, 2) as DeleteResult[]).some(({ deleted }) => deleted) ? 'removed' : 'missing';
+    const ofValue = results.slice(0, keys.parked === undefined ? 2 : 3) as DeleteResult[];
+    if (succeeded) return ofValue.some(({ deleted }) => deleted) ? 'removed' : 'missing';
   }
 }

@@ -45,7 +45,7 @@ export function letterOf(text: string): Letter | undefined {
   };
 }
 
-/** Returns a dead letter to its place in the queue. */
+/** Returns a dead letter to its place in the queue. Not for one with a group. */
 export function retryWrites({ dead, job, mark, oversized }: JobKeys, { json }: Letter): Writes {
   return json === undefined
     ? [dead, mark, oversized].map((key) => ({ key }))

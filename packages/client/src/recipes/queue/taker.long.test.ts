@@ -248,7 +248,7 @@ test('asking an empty queue writes nothing', async (t) => {
   assert.equal(await tap.client.queue('empty').take({ wait: 0 }), undefined);
   assert.deepEqual(
     tap.calls.filter((method) => method !== 'GetServers'),
-    ['List'],
+    ['Count', 'List'],
   );
 });
 

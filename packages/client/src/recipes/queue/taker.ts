@@ -24,6 +24,7 @@ import { watchUntil } from '../watch-until.js';
 import { ClaimSize } from './claim-size.js';
 import { RUN_JOBS_MIN } from './endings.js';
 import { FreeJobs } from './free-jobs.js';
+import type { GroupRepair } from './group-repair.js';
 import type { Claim, Hold, SharedLease } from './hold.js';
 import { Claimer, type Outcome, rangeOf, type Take } from './claimer.js';
 import { keysOf } from './job-keys.js';
@@ -84,6 +85,7 @@ export class Taker {
   readonly claimer: Claimer;
   readonly #deps: RecipeDeps;
   readonly #name: string;
+  readonly #repair: GroupRepair;
   readonly #rate: RateCounter | undefined;
   readonly #size: ClaimSize;
   /** Only the loop changes these two, at the start of a round. */
@@ -115,9 +117,10 @@ export class Taker {
   /** Whether the server has reported a free job since the last round. */
   #isWoken = false;
 
-  constructor(deps: RecipeDeps, name: string, timeoutMs: number, rate?: Rate) {
+  constructor(deps: RecipeDeps, name: string, timeoutMs: number, repair: GroupRepair, rate?: Rate) {
     this.#deps = deps;
     this.#name = name;
+    this.#repair = repair;
     this.#rate = rate && new RateCounter(deps, rate);
     this.#size = new ClaimSize(rate !== undefined);
     this.#prefix = recipePrefix('queue', name);
@@ -240,6 +243,7 @@ export class Taker {
 
   /** Never rejects. */
   async #run(): Promise<void> {
+    const repairing = this.#repair.start((error) => this.#rejectAll(error));
     while (this.#waiters.size > 0) {
       const history = this.#deps.history();
       try {
@@ -253,11 +257,16 @@ export class Taker {
           needsNewRead(error) ||
           needsNewKeys(error, this.#deps, history) ||
           (error instanceof ClientError && passingCodes.has(error.code));
-        if (!isPassing) for (const waiter of this.#waiters) this.#leave(waiter).reject(error);
+        if (!isPassing) this.#rejectAll(error);
       }
     }
+    repairing.cancel();
     this.#isRunning = false;
     this.claimer.revokeIfUnused();
+  }
+
+  #rejectAll(error: unknown): void {
+    for (const waiter of this.#waiters) this.#leave(waiter).reject(error);
   }
 
   async #round(history: History): Promise<void> {

@@ -21,7 +21,6 @@ import type { KeyValue } from '../../base/key-value.js';
 import { checkedMs } from '../../kv/call-options.js';
 import { type LiveKeys, liveKeys, type Rows } from '../live-keys.js';
 import { pause, type RecipeDeps, wallMs } from '../recipe.js';
-import type { Adder } from './adder.js';
 import { Deadline } from './deadline.js';
 import { keysOf, nameIn, pointerOf } from './job-keys.js';
 import { type JobSettings, settingsOf } from './new-job.js';
@@ -29,6 +28,7 @@ import { type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
 import { checkSchedule, nextTick } from './schedule.js';
 import { repeatOf } from './stored-values.js';
 import { type Entry, Timetable } from './timetable.js';
+import { TxnAdder } from './txn-adder.js';
 
 interface Tick {
   readonly name: string;
@@ -55,7 +55,7 @@ export class Ticker {
 
   readonly #deps: RecipeDeps;
   readonly #name: string;
-  readonly #adder: Adder;
+  readonly #adder: TxnAdder;
   /** The modRevision of each invalid key, so that it is reported once, and does not stop the others. */
   readonly #reported = new Map<string, number>();
   #roundSize = 1;
@@ -66,10 +66,10 @@ export class Ticker {
   /** Ends the sleep between two rounds. */
   #change = new Deferred<void>();
 
-  constructor(deps: RecipeDeps, name: string, adder: Adder) {
+  constructor(deps: RecipeDeps, name: string) {
     this.#deps = deps;
     this.#name = name;
-    this.#adder = adder;
+    this.#adder = new TxnAdder(deps, name);
   }
 
   /** Ends only with an error, which is CANCELLED once the signal aborts. After any other, call it again. */
@@ -158,7 +158,7 @@ export class Ticker {
       const txn = this.#deps.kv.txn().if(row.key, 'modRevision', '=', row.modRevision);
       const isSkipped =
         skipsOverlap && (await withPrefix(this.#deps, this.#name, deadline, (call) => overlaps(call, tick)));
-      if (!isSkipped) await this.#adder.addTo(txn, { id, json }, settings, deadline);
+      if (!isSkipped) await this.#adder.add(txn, { id, json }, settings, { deadline });
       if (live.history !== this.#deps.history() || table.get(key) !== entry) return false;
       const { succeeded, results } = await txn
         .set(row.key, following)

@@ -294,3 +294,16 @@ test('a wait for a large job holds none of the memory for answers, and sees its 
   await (await node.queue('q').take())?.bury('no');
   assert.equal((await waiting).status, 409);
 });
+
+test('jobs of a group are added, counted, read and retried', async (t) => {
+  const { node, call } = await start(t);
+  const queue = node.queue('q');
+  for (const id of [1, 2]) await call(`POST /queues/q/jobs?group=a%2Fb&id=${id}`, String(id));
+  assert.equal((await call('POST /queues/q/jobs?group=a&delay=1s', '1')).status, 400);
+  const { state, group } = await call('GET /queues/q/job?id=2');
+  assert.deepEqual([state, group, (await call('GET /queues/q')).waiting], ['waiting', 'a/b', 2]);
+  await (await queue.take())?.bury('no');
+  assert.deepEqual(await call('POST /queues/q/retry?id=1'), { status: 200, id: '1' });
+  assert.equal((await call('POST /queues/q/retry?id=1')).status, 404);
+  assert.deepEqual([(await queue.take())?.id, await queue.take({ wait: 0 })], ['2', undefined]);
+});

@@ -6,6 +6,7 @@ import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Adder } from '@kvorum/client/internal/recipes/queue/adder.js';
 import { removeJob } from '@kvorum/client/internal/recipes/queue/chains.js';
 import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
+import { retryLetter } from '@kvorum/client/internal/recipes/queue/dead-letter.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
 import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { countJobs, getJob, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
@@ -17,6 +18,7 @@ import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import { tooOldNodes } from '../../service/public-errors.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { readBody } from './body.js';
@@ -42,6 +44,7 @@ const resultParameters = { ...jobParameters, wait: parseWait };
 const clearParameters = { state: parseText, ...queueParameters };
 const addParameters = {
   id: parseExactText,
+  group: parseExactText,
   replace: parseOverride,
   delay: parseDelay,
   priority: integerIn(0, PRIORITY_MAX),
@@ -62,6 +65,7 @@ export const queueRoutes: readonly Route[] = [
   queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: jobParameters }, remove),
   queueRoute({ ...reading, path: '/queues/{id}/result', parameters: resultParameters }, sendResult),
   queueRoute({ ...writing, path: '/queues/{id}/run-now', parameters: jobParameters }, runNow),
+  queueRoute({ ...writing, path: '/queues/{id}/retry', parameters: jobParameters }, retry),
   queueRoute({ ...writing, path: '/queues/{id}/clear', parameters: clearParameters }, clear),
 ];
 
@@ -69,6 +73,8 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   let added = true;
   const settings = settingsOf({ ...query, onDuplicate: () => (added = false) });
   const givenId = query.id === undefined ? undefined : checkId(query.id);
+  // Groups came with the same feature level.
+  if (settings.group !== undefined && !exchange.limits.knowsNumbers()) throw tooOldNodes();
   const body = await readBody(exchange, requestBytesMax, tooLarge);
   const { timeout = settings.replaces ? REPLACE_JOB_MS : undefined } = query;
   // First, because parsing a large job blocks the node.
@@ -135,6 +141,12 @@ async function runNow(exchange: Exchange, query: QueryOf<typeof jobParameters>, 
       field: 'id',
     });
   answer(exchange, { id });
+}
+
+async function retry(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+  const id = idIn(query);
+  if (await retryLetter(await openToWrite(exchange, query, node), id)) return answer(exchange, { id });
+  throw new KvorumError('JOB_NOT_FOUND', `there is no dead letter with the id ${JSON.stringify(id)}`, { field: 'id' });
 }
 
 async function clear(exchange: Exchange, query: QueryOf<typeof clearParameters>, node: RouteDeps): Promise<void> {

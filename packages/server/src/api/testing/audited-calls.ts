@@ -31,6 +31,7 @@ const queries: Record<string, string> = {
   'DELETE /queues/{id}/job': 'id=7',
   'GET /queues/{id}/result': 'id=7',
   'POST /queues/{id}/run-now': 'id=7',
+  'POST /queues/{id}/retry': 'id=7',
   'POST /queues/{id}/clear': 'state=waiting',
   'POST /compact': 'revision=1',
 };
