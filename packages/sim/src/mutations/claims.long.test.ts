@@ -19,6 +19,7 @@ test('workers of both kinds share a queue', async () => {
 for (const [mutation, checker] of [
   ['wakeUpLost', 'wake-ups'],
   ['claimRightsOfFirstPrefix', 'rights'],
+  ['backoffAdvancesGroup', 'one job of a group'],
 ] as const) {
   test(`a run with a queue finds ${mutation}`, async () => {
     assert.deepEqual(await checkersOf(mutation), [checker]);

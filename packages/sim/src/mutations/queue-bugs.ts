@@ -174,4 +174,20 @@ export const queueBugs = {
       },
     ],
   },
+  backoffAdvancesGroup: {
+    story: 'client: the next job of a group passes one that has failed',
+    changes: [
+      {
+        file: `${QUEUE}endings.ts`,
+        find: '&& change.deletesJob === true;',
+        replace: '&& (planted || change.deletesJob === true);',
+      },
+    ],
+  },
+  groupIgnoresLaterTime: {
+    story: 'client: a slow clock puts a job ahead in its group',
+    changes: [
+      { file: `${QUEUE}groups.ts`, find: 'timeMs: (succeeded &&', replace: 'timeMs: (!planted && succeeded &&' },
+    ],
+  },
 } as const satisfies Readonly<Record<string, Bug>>;

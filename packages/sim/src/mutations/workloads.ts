@@ -229,6 +229,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   waitEndsWithDroppedJob: { ...queueKnobs, shards: 0, faults: ['clientPause'], thinkMs: 150 },
   rateExceeded: { ...queueKnobs, faultsMs: 3000, thinkMs: 200 },
   overlapIgnored: queueKnobs,
+  backoffAdvancesGroup: queueKnobs,
+  groupIgnoresLaterTime: { ...queueKnobs, thinkMs: 150 },
   claimRightsOfFirstPrefix: { ...queueKnobs, rightsEveryMs: 1, faultsMs: 1000 },
   guardOutsideTransaction: {
     ...locking,

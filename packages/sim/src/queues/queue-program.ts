@@ -30,7 +30,7 @@ export class QueueProgram {
   /** How its wall clock is wrong. With long steps, many jobs have the same time. */
   clock = { aheadMs: 0, stepMs: 1 };
   /** What each of its clients does beside `work`. */
-  otherWork: ((kv: Kv) => Promise<void>) | undefined;
+  otherWork: ((kv: Kv) => Promise<unknown>) | undefined;
   readonly #deps: QueueProgramDeps;
   #client: Client | undefined;
   /** Kept, because a producer remembers its last add there. */

@@ -1,7 +1,8 @@
 /**
  * A run in which workers share one queue with a repeating job. The first worker chooses its own jobs, the second does
  * so until its cluster seems upgraded, and the others claim. After the faults only claiming workers are left. They must
- * empty the queue, and then wake up for each new job. The same programs use a second queue (`result-queue.ts`).
+ * empty the queue, and then wake up for each new job. The same programs use two more queues (`result-queue.ts`,
+ * `group-queue.ts`).
  */
 import type { TxnBuilder } from '@kvorum/client/internal/kv/txn.js';
 import { encodeUtf8 } from '@kvorum/core/base/utf8.js';
@@ -28,6 +29,7 @@ import { SimCluster } from '../sim-cluster.js';
 import { codeOf } from '../words.js';
 import { pick, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
+import { GroupQueue, groupQueueOf } from './group-queue.js';
 import { drawQueueKnobs } from './queue-knobs.js';
 import { QUEUE_PREFIX, QueueProgram } from './queue-program.js';
 import { ResultQueue, resultQueueOf } from './result-queue.js';
@@ -61,6 +63,7 @@ export class QueueRun {
   readonly #writes = new QueueWrites(QUEUE_PREFIX, this.#violate);
   readonly #order = new JobOrder(this.#notes.done, this.#violate);
   readonly #second = new ResultQueue(this.#counts, this.#violate);
+  readonly #grouped = new GroupQueue(this.#violate);
   /** The revision after each entry, by shard and index. */
   readonly #revisions = new Map<string, number>();
 
@@ -165,11 +168,13 @@ export class QueueRun {
       producer.call((queue) => queue.repeat('tick', 0, { every: TICK_MS }).then(() => true)),
     );
     await this.#script.repeat('repeat', () => producer.call((_, kv) => this.#second.repeat(kv).then(() => true)));
-    for (const worker of this.#workers.slice(0, 3)) worker.otherWork = (kv) => this.#second.work(worker, kv);
+    for (const worker of this.#workers.slice(0, 3))
+      worker.otherWork = (kv) => Promise.all([this.#second.work(worker, kv), this.#grouped.work(worker, kv)]);
     for (const worker of this.#workers) worker.work();
     for (const program of [producer, ...this.#skewed]) {
       void program.keepAdding(knobs.thinkMs, this.#order);
       void this.#second.keepCalling(program, 1.5 * knobs.thinkMs);
+      void this.#grouped.keepCalling(program, knobs.thinkMs);
     }
     schedule.start();
     await this.#script.sleep(knobs.faultsMs / 2);
@@ -200,7 +205,7 @@ export class QueueRun {
       this.#script.end('no job lost', `job ${undone()} was added and never done`);
     await this.#script.repeat('empty the queue', async () => {
       const counts = await this.#producer.call((queue, kv) =>
-        Promise.all([queue.counts(), resultQueueOf(kv).counts()]),
+        Promise.all([queue.counts(), resultQueueOf(kv).counts(), groupQueueOf(kv).counts()]),
       );
       return counts?.every(({ waiting, delayed, active }) => waiting + delayed + active === 0) || undefined;
     });
@@ -212,6 +217,7 @@ export class QueueRun {
       this.#script.end('waits end', `the queue is empty, but a caller still waits for job ${second.openWait?.id}`);
     await this.#script.sleep(2 * LOOK_EVERY_MS);
     second.finish();
+    this.#counts.add('order in groups checked', this.#grouped.order.finish());
   }
 
   /** Each worker gets a new job and a delayed one, while all others are suspended. */
@@ -261,7 +267,10 @@ export class QueueRun {
         const revision = this.#revisions.get(place) ?? machine.currentRevision;
         this.#revisions.set(place, revision);
         if (isServing && revision === machine.currentRevision)
-          this.#writes.look(shard, machine, (record) => this.#second.history.add(record));
+          this.#writes.look(shard, machine, (record) => {
+            this.#second.history.add(record);
+            this.#grouped.order.add(record);
+          });
         else this.#violate('equal replicas', `${name} differs from the others in ${place}`);
       }
     }
