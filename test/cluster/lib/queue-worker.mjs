@@ -2,11 +2,14 @@
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const { library, addresses, token, path, concurrency, rate } = JSON.parse(process.argv[2]);
+const { library, addresses, token, path, concurrency, rate, slowEvery = 100 } = JSON.parse(process.argv[2]);
 const file = openSync(path, 'a');
 /** This clock is the same in all processes. */
 const note = (event, job, more) =>
-  writeSync(file, `${JSON.stringify({ event, id: job?.id, ms: Number(process.hrtime.bigint()) / 1e6, ...more })}\n`);
+  writeSync(
+    file,
+    `${JSON.stringify({ event, id: job?.id, group: job?.group, ms: Number(process.hrtime.bigint()) / 1e6, ...more })}\n`,
+  );
 
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
@@ -16,7 +19,7 @@ const queue = client.keyspace('work').queue('jobs', { timeout: '5s', attempts: 1
 const run = async (job) => {
   const { value, attempt } = job;
   note('began', job, { value, attempt });
-  await sleep(value % 100 === 0 ? 200 : 2);
+  await sleep(value % slowEvery === 0 ? 200 : 2);
   if (!job.signal.aborted) note('held', job);
   if (value % 97 === 0 && attempt === 1) throw new Error('the first attempt fails');
   note('succeeded', job);

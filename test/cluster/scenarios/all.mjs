@@ -7,6 +7,7 @@ import { failedNodes } from './failed-node.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { queueClear, queueKills, queueResults } from './large-queue.mjs';
+import { queueGroups } from './queue-groups.mjs';
 import { lostZone } from './lost-zone.mjs';
 import { manySessions } from './many-sessions.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
@@ -50,6 +51,7 @@ export const scenarios = [
   upgradeOpen,
   lastStreamId,
   queueKills,
+  queueGroups,
   queueResults,
   queueClear,
   partition,
