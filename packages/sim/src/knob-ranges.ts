@@ -54,6 +54,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   incidents: whole(0, 100),
   troubles: whole(0, 100),
   burstCallers: whole(0, 32),
+  orderPrograms: whole(0, 32),
   gateOperations: whole(1, 10_000),
   queueWorkers: whole(0, 32),
   claimingPrograms: whole(0, 32),

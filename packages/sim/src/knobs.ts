@@ -10,6 +10,7 @@ import type { BurstKnobs } from './bursts/burst-knobs.js';
 import { dealFailpoints, needsSegments, needsSnapshots } from './faults/failpoint-deal.js';
 import { dealSureFaults, type SureFault } from './faults/required-faults.js';
 import type { IncidentName } from './incidents/incident-knobs.js';
+import type { OrderKnobs } from './key-order/order-knobs.js';
 import {
   drawFounding,
   type FoundingKnobs,
@@ -111,7 +112,7 @@ export function isAlwaysPossible(kind: FaultKind): boolean {
   return alwaysPossible.has(kind);
 }
 
-export interface Knobs extends FoundingKnobs, BurstKnobs {
+export interface Knobs extends FoundingKnobs, BurstKnobs, OrderKnobs {
   readonly nodes: number;
   /** Length of the phase with faults. */
   readonly faultsMs: number;

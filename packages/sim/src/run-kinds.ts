@@ -2,6 +2,8 @@
 import { burstKnobs } from './bursts/burst-knobs.js';
 import { BurstRun } from './bursts/burst-run.js';
 import { incidentKnobs } from './incidents/incident-knobs.js';
+import { orderKnobs } from './key-order/order-knobs.js';
+import { OrderRun } from './key-order/order-run.js';
 import { KEYSPACE_SEEDS, keyspaceKnobs } from './keyspaces/keyspace-knobs.js';
 import { KeyspaceRun } from './keyspaces/keyspace-run.js';
 import type { FixedKnobs } from './knobs.js';
@@ -34,6 +36,7 @@ export const runKinds = [
   { name: 'keyspaces', knobs: keyspaceKnobs, seeds: KEYSPACE_SEEDS, Run: KeyspaceRun },
   { name: 'queue', knobs: queueKnobs, seeds: { oneIn: 5, remainder: 0 }, Run: QueueRun },
   { name: 'bursts', knobs: burstKnobs, seeds: { oneIn: 5, remainder: 2 }, Run: BurstRun },
+  { name: 'order', knobs: orderKnobs, seeds: { oneIn: 4, remainder: 1 }, Run: OrderRun },
   // The seed's remainders by 2 and 5 choose the incident of the last split, so one in five would always get the same.
   { name: 'splits', knobs: splitKnobs, seeds: { oneIn: 3, remainder: 2 }, Run: SplitRun },
   { name: 'operator', knobs: operatorKnobs, seeds: { oneIn: 5, remainder: 3 }, Run: OperatorRun },

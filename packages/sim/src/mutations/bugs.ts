@@ -13,6 +13,7 @@ import { indexBugs } from './index-bugs.js';
 import { keyspaceBugs } from './keyspace-bugs.js';
 import { mirrorBugs } from './mirror-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
+import { orderBugs } from './order-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
 import { rightsBugs } from './rights-bugs.js';
@@ -405,4 +406,5 @@ export const bugs = {
   ...troubleBugs,
   ...incidentBugs,
   ...burstBugs,
+  ...orderBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

@@ -3,12 +3,14 @@ import { burstKnobs } from '../bursts/burst-knobs.js';
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
 import { type IncidentName, LONG_LOG_BYTES } from '../incidents/incident-knobs.js';
+import { orderKnobs } from '../key-order/order-knobs.js';
 import { operatorKnobs } from '../operator/operator-knobs.js';
 import { queueKnobs } from '../queues/queue-knobs.js';
 import { restoreKnobs } from '../restores/restore-knobs.js';
 import { splitKnobs } from '../splits/split-knobs.js';
 import { claimBugs } from './claim-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
+import { orderBugs } from './order-bugs.js';
 import type { Mutation } from './plant.js';
 import { splitBugs } from './split-bugs.js';
 
@@ -238,6 +240,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000 },
     ...{ latencyMs: 40, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
   },
+  // A request must be late while its client learns of a split, and no write in between may acknowledge it.
+  childOpensNewSession: { orderPrograms: 12, shards: 1, rightsEveryMs: 0, faults: [], faultsMs: 6000, thinkMs: 500 },
   refusedCallRuns: burstKnobs,
   waitingBatchReversed: burstKnobs,
   // A holder must pause while the answer to a keep-alive is on its way, and read it before its timers run.
@@ -256,6 +260,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 
 /** Empty for most bugs: the seed chooses everything. */
 export function knobsFor(mutation: Mutation): FixedKnobs {
+  if (mutation in orderBugs) return { ...orderKnobs, ...workloads[mutation] };
   if (mutation in splitBugs) return { ...splitKnobs, recipePrograms: 0, ...workloads[mutation] };
   return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : mutation in claimBugs ? queueKnobs : {});
 }
