@@ -58,7 +58,7 @@ export async function setMany(
   const checking = inSlices(slots, keys, (key, at) => {
     try {
       const entry = entryOf(key, values[at] as Bytes, slots.prefix);
-      // Only the last value of a key is sent, because retries can reorder the writes of one step.
+      // Only the last value of a key is sent, because a client without a session keeps no order.
       wanted.set(nameOf(key), entry);
       return entry.bytes;
     } catch (error) {

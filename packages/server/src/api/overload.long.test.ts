@@ -77,7 +77,7 @@ test('calls on keys wait on every API, and run when there is room', { timeout: 2
     http('POST', '/queues/mail/jobs', '{}'),
     http('POST', '/v3/kv/put', JSON.stringify({ key: base64('k/gateway') })),
     own.set('k/embedded', ''),
-    own.list().toArray(),
+    own.list({ prefix: 'other/' }).toArray(),
   ];
   await untilWaiting(calls.length);
   setLimits(100);

@@ -304,7 +304,7 @@ test('a client counts once when answers are lost in a split, or its session ends
   await rig.drive(executeAt(4)(operations.closeSession, upper, call));
   assert.deepEqual(await rig.drive(count(stale)), [4, 4, 4, 4]);
   const opened = sessions.map(({ slots }) => String(slots)).sort();
-  assert.deepEqual(opened, ['0,16384', '0,16384', '0,16384', '0,8192', '8192,16384']);
+  assert.deepEqual(opened, ['0,16384', '0,16384', '0,16384'], 'children continue the session of their parent');
 
   const { path, request, response } = kvMethods.getShards;
   const answer = deps.connections.open(ADDRESS).unary(path, request.encode({ keyspace: 's' }), { timeoutMs: 5_000 });

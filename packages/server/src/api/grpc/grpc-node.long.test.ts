@@ -97,7 +97,7 @@ test('an error says what is allowed and names fields as in the messages', async 
   const rows: [object, RegExp][] = [
     [{ key, value }, /^key and value together have 1572865 bytes; allowed: up to 1572864 bytes/],
     [{ key: Buffer.alloc(keyBytesMax + 1) }, /^the key has 65537 bytes; allowed: 1 to 65536 bytes/],
-    [{ key, firstUnacknowledged: 1 }, /^sequence and first_unacknowledged need a session/],
+    [{ key, firstUnacknowledged: 1 }, /^sequence, first_unacknowledged and after need a session/],
     [{ key, session: 5, sequence: 1 }, /^first_unacknowledged 0 is invalid; allowed: 1 to 9007199254740991/],
     [
       { key, session: 5, sequence: 1025, firstUnacknowledged: 1 },

@@ -263,7 +263,8 @@ test('a stopping node informs its watches, and ends their responses completely',
 
 test('a watch without a reader delays a stop by a second at most', async (t) => {
   const api = await startTestApi(t);
-  const value = Buffer.alloc(100_000, 'v');
+  // More than the buffers of a socket take, which grow for a while.
+  const value = Buffer.alloc(16 * 1024 * 1024, 'v');
   const { script } = await pausedReader(api, value);
   let before = -1;
   while (script.asked !== before) {

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { type KeySpan, spanOf } from './key-span.js';
+import { type OpenKey, OpenKeys } from './open-keys.js';
+
+const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 4 });
+const nameOf = ({ bytes, isPrefix }: KeySpan): string => `${Buffer.from(bytes)}${isPrefix ? '*' : ''}`;
+
+test('the table has each key and prefix once, until it is closed, and finds those that overlap a prefix', () => {
+  const changes = fc.array(fc.tuple(text, fc.boolean(), fc.nat(3)), { maxLength: 300, size: 'max' });
+  const property = fc.property(changes, text, (all, prefix) => {
+    const [table, model] = [new OpenKeys(), new Map<string, OpenKey>()];
+    for (const [key, isPrefix, dice] of all) {
+      const open = table.open(Buffer.from(key), isPrefix);
+      assert.equal(model.get(nameOf(open)) ?? open, open);
+      model.set(nameOf(open), open);
+      if (dice > 0) continue;
+      model.delete(nameOf(open));
+      table.closeIfIdle(open);
+      table.closeIfIdle(open);
+    }
+    const overlaps = (name: string) =>
+      name.startsWith(prefix) || (name.endsWith('*') && prefix.startsWith(name.slice(0, -1)));
+    const found = table.overlapping({ bytes: Buffer.from(prefix), isPrefix: true });
+    assert.deepEqual(found.map(nameOf).sort(), [...model.keys()].filter(overlaps).sort());
+  });
+  fc.assert(property);
+});
+
+test('the span of a range has all its keys', () => {
+  const property = fc.property(text, text, text, (start, end, key) => {
+    const { bytes } = spanOf({ start: Buffer.from(start), end: Buffer.from(end) });
+    return key < start || (end !== '' && key >= end) || key.startsWith(Buffer.from(bytes).toString());
+  });
+  fc.assert(property, { numRuns: 1_000 });
+});
