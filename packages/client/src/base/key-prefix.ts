@@ -34,11 +34,11 @@ export class KeyPrefix {
     return new KeyPrefix(copyOf(this.#bound('prefix', prefix, keyBytesMax - 1)));
   }
 
-  /** The stored key. Without a prefix, these may be the caller's own bytes. */
+  /** The stored key. Never the caller's own bytes, because the order of calls can need them after the call. */
   key(key: Bytes): Uint8Array {
     const bytes = toBytes('key', key);
     const bytesMax = keyBytesMax - this.#bytes.length;
-    if (bytes.length >= 1 && bytes.length <= bytesMax) return this.#before(bytes);
+    if (bytes.length >= 1 && bytes.length <= bytesMax) return this.#before(bytes === key ? copyOf(bytes) : bytes);
     const message = `the key has ${bytes.length} bytes; allowed: 1 to ${bytesMax} bytes${this.#whyShorter()}`;
     throw new ClientError(bytes.length === 0 ? 'INVALID_ARGUMENT' : 'KEY_TOO_LARGE', message, { field: 'key' });
   }

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { type KeySpan, spanOf } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
 
-const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 4 });
+const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 5, size: 'max' });
 const nameOf = ({ bytes, isPrefix }: KeySpan): string => `${Buffer.from(bytes)}${isPrefix ? '*' : ''}`;
 
 test('the table has each key and prefix once, until it is closed, and finds those that overlap a prefix', () => {
@@ -23,7 +23,10 @@ test('the table has each key and prefix once, until it is closed, and finds thos
     const overlaps = (name: string) =>
       name.startsWith(prefix) || (name.endsWith('*') && prefix.startsWith(name.slice(0, -1)));
     const found = table.overlapping({ bytes: Buffer.from(prefix), isPrefix: true });
-    assert.deepEqual(found.map(nameOf).sort(), [...model.keys()].filter(overlaps).sort());
+    assert.deepEqual([...new Set(found.map(nameOf))].sort(), [...model.keys()].filter(overlaps).sort());
+    const ofKey = table.overlapping({ bytes: Buffer.from(prefix), isPrefix: false });
+    const hasKey = (name: string) => name === prefix || (name.endsWith('*') && prefix.startsWith(name.slice(0, -1)));
+    assert.deepEqual(ofKey.map(nameOf).sort(), [...model.keys()].filter(hasKey).sort());
   });
   fc.assert(property);
 });

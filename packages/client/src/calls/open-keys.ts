@@ -3,7 +3,7 @@
  * text, which doubles the cost of a get.
  */
 import { copyOf } from '../base/bytes.js';
-import { beginAlike, type KeySpan, overlap } from './key-span.js';
+import { beginAlike, type KeySpan, overlap, spanOf } from './key-span.js';
 import type { GetOperation, WriteOperation } from './operation.js';
 
 export interface OpenKey extends KeySpan {
@@ -23,24 +23,30 @@ export interface OpenKey extends KeySpan {
 const BUCKETS_MIN = 16;
 /** An empty table with more buckets gives them back. */
 const BUCKETS_KEPT = 4_096;
+/** From so many open prefixes on, an index costs less than a look at all entries for each. */
+const MANY_PREFIXES = 32;
 
 export class OpenKeys {
   #buckets = newBuckets(BUCKETS_MIN);
   #size = 0;
-  readonly #prefixes = new Set<OpenKey>();
+  #prefixes = 0;
+  /** The lengths of the prefixes since there were none. */
+  readonly #lengths = new Set<number>();
+  /** While there are many prefixes: the entries by the hash of their beginning, for each of those lengths. */
+  #byBeginning: Map<number, Set<OpenKey>> | undefined = undefined;
 
   /** Finds the entry, or adds one. That of a key begins with the last write of a prefix that has the key. */
   open(bytes: Uint8Array, isPrefix: boolean): OpenKey {
-    const hash = hashOf(bytes);
+    const hash = hashOf(bytes, bytes.length);
+    const known = this.#find(hash, bytes, bytes.length, isPrefix);
+    if (known !== undefined) return known;
+    if (isPrefix) this.#addPrefix(bytes.length);
     const at = hash & (this.#buckets.length - 1);
     const next = this.#buckets[at];
-    for (let key = next; key !== undefined; key = key.next) {
-      const isLike = key.hash === hash && key.isPrefix === isPrefix && key.bytes.length === bytes.length;
-      if (isLike && beginAlike(key.bytes, bytes, bytes.length)) return key;
-    }
-    // A copy, because the entry can outlive the call that has lent the bytes.
+    // The entry can outlive the call that has lent the bytes of a prefix.
+    const own = isPrefix ? copyOf(bytes) : bytes;
     const key: OpenKey = {
-      bytes: copyOf(bytes),
+      bytes: own,
       isPrefix,
       hash,
       next,
@@ -52,8 +58,12 @@ export class OpenKeys {
     this.#buckets[at] = key;
     this.#size += 1;
     if (this.#size > this.#buckets.length) this.#grow();
-    if (isPrefix) this.#prefixes.add(key);
-    else if (this.#prefixes.size > 0) this.#inherit(key);
+    if (this.#prefixes === 0) return key;
+    this.#index(key, this.#lengths, 'add');
+    if (isPrefix) return key;
+    // The shortest prefix has the latest write, because each write of a longer one is also its write.
+    key.lastWrite = this.#prefixesOf(bytes).find(({ lastWrite }) => lastWrite !== undefined)?.lastWrite;
+    key.lastWrite?.openKeys?.push(key);
     return key;
   }
 
@@ -69,12 +79,23 @@ export class OpenKeys {
       before.next = key.next;
     }
     this.#size -= 1;
-    if (key.isPrefix) this.#prefixes.delete(key);
     if (this.#size === 0 && this.#buckets.length > BUCKETS_KEPT) this.#buckets = newBuckets(BUCKETS_MIN);
+    this.#index(key, this.#lengths, 'delete');
+    if (!key.isPrefix || (this.#prefixes -= 1) > 0) return;
+    this.#lengths.clear();
+    this.#byBeginning = undefined;
   }
 
-  /** Looks at all entries. */
+  /** An entry may be there twice. For a prefix, this looks at all entries, unless it is one of many open ones. */
   overlapping(span: KeySpan): OpenKey[] {
+    const { bytes, isPrefix } = span;
+    const hash = hashOf(bytes, bytes.length);
+    if (!isPrefix) return this.#prefixesOf(bytes).concat(this.#find(hash, bytes, bytes.length, false) ?? []);
+    if (this.#byBeginning === undefined || !this.#lengths.has(bytes.length)) return this.#scan(span);
+    return this.#prefixesOf(bytes).concat([...(this.#byBeginning.get(hash) ?? [])].filter((key) => overlap(key, span)));
+  }
+
+  #scan(span: KeySpan): OpenKey[] {
     const found: OpenKey[] = [];
     if (this.#size === 0) return found;
     for (const first of this.#buckets)
@@ -82,15 +103,44 @@ export class OpenKeys {
     return found;
   }
 
-  /** The shortest prefix has the latest write, because each write of a longer one is also its write. */
-  #inherit(key: OpenKey): void {
-    let shortest: OpenKey | undefined;
-    for (const prefix of this.#prefixes) {
-      const isShorter = prefix.lastWrite !== undefined && prefix.bytes.length < (shortest?.bytes.length ?? Infinity);
-      if (isShorter && overlap(prefix, key)) shortest = prefix;
+  #find(hash: number, bytes: Uint8Array, length: number, isPrefix: boolean): OpenKey | undefined {
+    for (let key = this.#buckets[hash & (this.#buckets.length - 1)]; key !== undefined; key = key.next) {
+      const isLike = key.hash === hash && key.isPrefix === isPrefix && key.bytes.length === length;
+      if (isLike && beginAlike(key.bytes, bytes, length)) return key;
     }
-    key.lastWrite = shortest?.lastWrite;
-    key.lastWrite?.openKeys?.push(key);
+    return undefined;
+  }
+
+  /** The shortest first. */
+  #prefixesOf(bytes: Uint8Array): OpenKey[] {
+    const found: OpenKey[] = [];
+    for (const length of this.#lengths) {
+      const prefix = length > bytes.length ? undefined : this.#find(hashOf(bytes, length), bytes, length, true);
+      if (prefix !== undefined) found.push(prefix);
+    }
+    return found.sort((a, b) => a.bytes.length - b.bytes.length);
+  }
+
+  #addPrefix(length: number): void {
+    const isKnown = this.#byBeginning !== undefined && this.#lengths.has(length);
+    this.#prefixes += 1;
+    this.#lengths.add(length);
+    if (isKnown || (this.#byBeginning === undefined && this.#prefixes < MANY_PREFIXES)) return;
+    const lengths = this.#byBeginning === undefined ? this.#lengths : [length];
+    this.#byBeginning ??= new Map();
+    for (const key of this.#scan(spanOf({}))) this.#index(key, lengths, 'add');
+  }
+
+  #index(key: OpenKey, lengths: Iterable<number>, change: 'add' | 'delete'): void {
+    if (this.#byBeginning === undefined) return;
+    for (const length of lengths) {
+      if (length > key.bytes.length) continue;
+      const hash = hashOf(key.bytes, length);
+      const keys = this.#byBeginning.get(hash) ?? new Set();
+      keys[change](key);
+      if (keys.size === 0) this.#byBeginning.delete(hash);
+      else this.#byBeginning.set(hash, keys);
+    }
   }
 
   #grow(): void {
@@ -113,8 +163,8 @@ function newBuckets(count: number): (OpenKey | undefined)[] {
 }
 
 /** FNV-1a, cut to the integers that V8 stores without a box. */
-function hashOf(bytes: Uint8Array): number {
+function hashOf(bytes: Uint8Array, length: number): number {
   let hash = 0x811c9dc5 | 0;
-  for (let at = 0; at < bytes.length; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
+  for (let at = 0; at < length; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
   return (hash ^ (hash >>> 15)) & 0x3fffffff;
 }

@@ -1,6 +1,8 @@
 /** Holds a write until this client's watches of its keys have started, so that they report it. */
 import type { ClientClock } from '../base/deps.js';
-import { type KeySpan, overlap } from './key-span.js';
+import { Deferred } from '../base/deferred.js';
+import type { KeySpan } from './key-span.js';
+import { type OpenKey, OpenKeys } from './open-keys.js';
 import type { WriteOperation } from './operation.js';
 
 /** A watch holds writes for at most this long after it was made. */
@@ -8,51 +10,45 @@ const HOLD_MS_MAX = 1_000;
 /** A write waits for at most this fraction of its time limit. */
 const TIMEOUT_PART = 1 / 4;
 
-interface Starting {
-  readonly span: KeySpan;
-  readonly waiters: (() => void)[];
-}
-
 export class StartingWatches {
   readonly #clock: ClientClock;
-  readonly #open = new Set<Starting>();
+  readonly #keys = new OpenKeys();
+  /** Resolves when all watches that the key has so far have started. */
+  readonly #started = new Map<OpenKey, Promise<void>>();
 
   constructor(clock: ClientClock) {
     this.#clock = clock;
   }
 
-  add(span: KeySpan, started: Promise<unknown>): void {
-    const watch: Starting = { span, waiters: [] };
-    const end = (): void => {
-      timer.cancel();
-      this.#open.delete(watch);
-      for (const waiter of watch.waiters.splice(0)) waiter();
-    };
-    const timer = this.#clock.schedule(HOLD_MS_MAX, end);
-    this.#open.add(watch);
-    started.then(end, end);
+  add({ bytes, isPrefix }: KeySpan, started: Promise<unknown>): void {
+    const key = this.#keys.open(bytes, isPrefix);
+    const before = this.#started.get(key);
+    const all = this.#atMost(HOLD_MS_MAX, started).then(async () => {
+      await before;
+      key.reads -= 1;
+      if (key.reads === 0) this.#started.delete(key);
+      this.#keys.closeIfIdle(key);
+    });
+    key.reads += 1;
+    this.#started.set(key, all);
   }
 
-  /** Returns false if the write need not wait. Otherwise calls `resume` once, later. */
+  /** Returns false if the write need not wait. Otherwise calls `resume` later. */
   hold(write: WriteOperation, resume: (write: WriteOperation) => void): boolean {
-    if (this.#open.size === 0) return false;
+    if (this.#started.size === 0) return false;
     const { spans = [{ bytes: write.request.key, isPrefix: false }], timeoutMs } = write;
-    const watches = [...this.#open].filter((watch) => spans.some((span) => overlap(span, watch.span)));
-    if (watches.length === 0) return false;
-    let isHeld = true;
-    const release = (): void => {
-      timer.cancel();
-      if (isHeld) resume(write);
-      isHeld = false;
-    };
-    const waitForNext = (): void => {
-      let watch = watches.pop();
-      while (watch !== undefined && !this.#open.has(watch)) watch = watches.pop();
-      if (watch === undefined) release();
-      else watch.waiters.push(waitForNext);
-    };
-    const timer = this.#clock.schedule(Math.min(HOLD_MS_MAX, timeoutMs * TIMEOUT_PART), release);
-    waitForNext();
-    return true;
+    const watches = spans
+      .flatMap((span) => this.#keys.overlapping(span))
+      .flatMap((key) => this.#started.get(key) ?? []);
+    if (watches.length > 0) void this.#atMost(timeoutMs * TIMEOUT_PART, Promise.all(watches)).then(() => resume(write));
+    return watches.length > 0;
+  }
+
+  #atMost(ms: number, until: Promise<unknown>): Promise<void> {
+    const over = new Deferred<void>();
+    const end = (): void => over.resolve();
+    const timer = this.#clock.schedule(ms, end);
+    until.then(end, end);
+    return over.promise.then(() => timer.cancel());
   }
 }

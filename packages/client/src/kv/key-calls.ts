@@ -11,7 +11,7 @@ import type {
   SetRequest,
   SetResponse,
 } from '@kvorum/protocol/kvorum/v1/write.js';
-import { type Bytes, copyOf, valueBytes } from '../base/bytes.js';
+import { type Bytes, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
@@ -106,9 +106,7 @@ export class KeyCalls {
           key: bytes,
           read,
           timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
-          // The caller may reuse its own bytes after the call.
-          resolve: (response) =>
-            resolve(response && keyValueOf(bytes === key ? copyOf(bytes) : prefix.strip(bytes), response)),
+          resolve: (response) => resolve(response && keyValueOf(prefix.strip(bytes), response)),
           reject,
         }),
         options.signal,

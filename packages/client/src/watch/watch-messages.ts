@@ -54,8 +54,8 @@ function watchedKeys(options: WatchOptions, keys: KeyPrefix): KeyChoice {
     const field = prefix === undefined ? 'key' : 'prefix';
     throw invalidArgument(field, 'key, prefix and range cannot be combined');
   }
+  if (key !== undefined) return { key: keys.key(key) };
   // Copies, because the caller may reuse its bytes while the watch runs.
-  if (key !== undefined) return { key: copyOf(keys.key(key)) };
   // All keys are watched as a prefix, not as a range: servers find the watches of a prefix without checking each one.
   if (!isRange) return { prefix: copyOf(keys.prefix(prefix === undefined ? '' : prefix)) };
   const range = keys.range({ start, end });
