@@ -369,3 +369,18 @@ test('after close() every call fails with CANCELLED, and nothing is sent', async
   }
   assert.deepEqual([cluster.calls.length, clock.timers], [0, 0]);
 });
+
+test('a client names earlier writes only from level 8, and notices that level soon, however rarely it refreshes', async () => {
+  const { cluster, client } = await start({ refreshMs: '1h' });
+  const { clock } = cluster;
+  const afterOfTwoSets = async (): Promise<readonly (readonly number[] | undefined)[]> => {
+    await clock.until(Promise.all([client.set('k', 'a'), client.set('k', 'b')]));
+    const { request } = cluster.calls.findLast(({ method }) => method === 'Batch') ?? assert.fail('no batch');
+    return kvMethods.batch.request.decode(request).operations.map(({ set }) => set?.after);
+  };
+  assert.deepEqual(await afterOfTwoSets(), [[], []]);
+  cluster.featureLevel = 8;
+  await clock.advance(5_000);
+  assert.deepEqual(await afterOfTwoSets(), [[], [3]]);
+  await clock.until(client.close());
+});
