@@ -117,6 +117,12 @@ export const parts = {
     scenarios: ['dead-node', 'hung-disk', 'nearly-full-memory', 'nearly-full-disk', 'lost-zone', 'many-sessions'],
     isExtra: true,
   },
+  groups: {
+    about: '200 groups of jobs, while workers and leaders are killed',
+    needs: NETWORK,
+    scenarios: ['queue-groups'],
+    isExtra: true,
+  },
   'off-site': {
     about: 'backups to MinIO and rclone, and a restore after the loss of all disks',
     needs: ['iproute2', 's3-servers'],
