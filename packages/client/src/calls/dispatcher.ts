@@ -14,7 +14,7 @@ import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
 import { StackLimit } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
-import type { ClientError } from '../base/errors.js';
+import { ClientError } from '../base/errors.js';
 import { type Endpoint, isNumbered, Lane, type LaneIndex } from '../servers/endpoint.js';
 import {
   type Failure,
@@ -213,15 +213,17 @@ export class Dispatcher {
   }
 
   #readFor(key: Uint8Array, gets: readonly GetOperation[]): void {
-    const read = sharedRead(key, gets, {
-      nowMs: this.#deps.clock.nowMs(),
-      keepsOrder: () => this.#mayKeepOrder,
-      answer: (get, row) => {
-        get.resolve(row);
-        this.#settle(get);
-      },
-      fail: (get, error) => this.#reject(get, error),
-      resume: this.#resume,
+    const deadlineMs = gets.reduce((latest, get) => Math.max(latest, get.deadlineMs), 0);
+    const read = sharedRead(key, Math.max(1, Math.ceil(deadlineMs - this.#deps.clock.nowMs())), (row) => {
+      const isError = row instanceof ClientError;
+      for (const get of gets.filter(({ isSettled }) => !isSettled)) {
+        // An old cluster sends no ttl. In a new history, the writes around the get have ended.
+        if (!this.#mayKeepOrder || (isError && row.code === 'HISTORY_CHANGED')) this.#resume(get);
+        else if (!isError) {
+          get.resolve(row);
+          this.#settle(get);
+        } else if (row.code !== 'TIMEOUT') this.#reject(get, new ClientError(row.code, row.message, {}, row));
+      }
     });
     this.submit(read, undefined);
   }

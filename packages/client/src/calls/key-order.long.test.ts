@@ -9,8 +9,10 @@ import { Deferred } from '../base/deferred.js';
 import type { ClientError } from '../base/errors.js';
 import type { ClientOptions } from '../base/options.js';
 import type { Kv } from '../kv-interface.js';
+import { SessionKeeper } from '../session/session-keeper.js';
 import { failure } from '../testing/client-error.js';
 import { type Tap, tappedClient } from '../testing/tapped-client.js';
+import { OpenKeys } from './open-keys.js';
 
 const lost = (): Error => Object.assign(new Error('lost'), { code: 14, delivery: 'unknown' });
 const WRITES = new Set(['Set', 'Delete', 'Increment', 'Txn', 'Batch', 'StreamBatch']);
@@ -201,6 +203,26 @@ test('a write with an unknown outcome never lands after a later one, also after 
   }
   await Promise.all(times(100, (at) => kv.increment(`n${at % 50}`)));
   assert.deepEqual(new Set((await kv.list({ prefix: 'n' }).toArray()).map((row) => row.text())), new Set(['2']));
+});
+
+test('a get sees a write that had to move to a new session, although the one after it was cancelled', async (t) => {
+  const { node, tap, kv } = await start(t);
+  const opened = t.mock.method(SessionKeeper.prototype, 'current');
+  await kv.set('k', 'old');
+  await node.kv.closeSession(opened.mock.calls[0]?.result?.id ?? 0);
+  const [stop, delayed] = [new AbortController(), delayNextWrite(tap)];
+  const calls = Promise.all([kv.set('k', 'new'), failure(kv.set('k', 'new', { signal: stop.signal })), kv.get('k')]);
+  await delayed.sent;
+  stop.abort();
+  await delayed.arrive();
+  assert.equal((await calls)[2]?.text(), 'new');
+});
+
+test('many transactions with one prefix keep few keys open', async (t) => {
+  const { kv } = await start(t);
+  const { mock } = t.mock.method(OpenKeys.prototype, 'overlapping');
+  await Promise.all(times(200, (at) => kv.txn().set(`r/${at}`, '').list({ prefix: 'r/', limit: 1 }).commit()));
+  assert.deepEqual(new Set(mock.calls.map(({ result }) => result?.length)), new Set([2]));
 });
 
 test('behind an open write, only the newest reads of its key wait, and each within its limits', async (t) => {

@@ -14,8 +14,9 @@
  */
 import { earlierWritesMax } from '@kvorum/protocol';
 import type { ClientError } from '../base/errors.js';
+import { Lane } from '../servers/endpoint.js';
 import type { Session } from '../session/session.js';
-import type { KeySpan } from './key-span.js';
+import { type KeySpan, overlap } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
 import type { GetOperation, Operation, WriteOperation } from './operation.js';
 
@@ -58,13 +59,21 @@ export class KeyOrder {
       if (key.lastWrite !== undefined && key.lastWrite !== operation) (operation.earlier ??= []).push(key.lastWrite);
       key.lastWrite = operation;
     }
+    // Otherwise each of many transactions with one prefix would have to take over the keys of all before it.
+    for (const prefix of spans ?? []) {
+      if (!prefix.isPrefix) continue;
+      for (const key of keys) {
+        const isBelow = overlap(key, prefix) && (!key.isPrefix || key.bytes.length > prefix.bytes.length);
+        if (isBelow && key.reads === 0) this.#keys.closeIfIdle(Object.assign(key, { lastWrite: undefined }));
+      }
+    }
   }
 
   /** Sets `after` and returns true, if the write can be sent in this session now. Otherwise it is resumed later. */
   maySend(write: WriteOperation, session: Session): boolean {
     if (!this.#deps.isSupported()) {
-      write.isAlone ||= write.spans !== undefined;
-      return true;
+      if (write.spans !== undefined) this.#deps.resume(Object.assign(write, { lane: Lane.singleWrite }));
+      return write.spans === undefined;
     }
     if (write.attempts === 0) {
       for (const key of write.openKeys ?? []) if (key.reads > 0) return this.#hold(write, key);
@@ -92,9 +101,9 @@ export class KeyOrder {
     const key = operation.openKeys?.[0];
     if (key === undefined) return;
     if (operation.kind === 'write') {
+      // Only a write that has succeeded proves that those before it have ended.
+      if (error === undefined) operation.earlier = undefined;
       const isInDoubt = error?.mayHaveHappened === true && operation.session !== undefined;
-      // Only a write that has certainly failed says nothing about those before it.
-      if (error === undefined || isInDoubt) operation.earlier = undefined;
       if (isInDoubt) this.#inDoubt.push(operation);
       else this.#leave(operation);
     } else if (operation.earlier === undefined) {

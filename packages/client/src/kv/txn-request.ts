@@ -5,7 +5,7 @@ import { ALLOWED_REQUEST_BYTES } from '../base/bytes.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { spansOf } from '../calls/key-span.js';
-import { newOperation, txnMethod, type WriteOperation } from '../calls/operation.js';
+import { newOperation, txnMethod, unsent, type WriteOperation } from '../calls/operation.js';
 import { Lane } from '../servers/endpoint.js';
 import { type CallOptions, timeoutOf } from './call-options.js';
 import type { VerbDeps } from './verb-deps.js';
@@ -22,17 +22,7 @@ export function sendTxn(
 ): Promise<TxnResponse> {
   return newCall((resolve, reject) => {
     const { isOrdered } = deps;
-    const [key, bytes] = [someKeyOf(txn), checkSize(txn)];
-    const request = {
-      key,
-      bytes,
-      txn,
-      keyspace: '',
-      session: 0,
-      sequence: 0,
-      firstUnacknowledged: 0,
-      after: undefined,
-    };
+    const request = { key: someKeyOf(txn), bytes: checkSize(txn), txn, ...unsent };
     const operation = newOperation<WriteOperation<TxnResponse>>({
       kind: 'write',
       lane: isOrdered ? Lane.write : Lane.singleWrite,

@@ -27,12 +27,6 @@ export interface WatchesOptions {
   readonly keyspace: string;
 }
 
-interface WatchOwner {
-  readonly prefix: KeyPrefix;
-  readonly closer: Closer;
-  readonly isOrdered: boolean;
-}
-
 /** Opens watches, and ends them when their `Kv` closes or the history changes. */
 export class Watches {
   readonly #deps: Pick<ClientDeps, 'clock' | 'random'>;
@@ -57,7 +51,7 @@ export class Watches {
 
   /** Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
   open<Value>(
-    { prefix, closer, isOrdered }: WatchOwner,
+    { prefix, closer, isOrdered }: Readonly<{ prefix: KeyPrefix; closer: Closer; isOrdered: boolean }>,
     options: WatchOptions,
     show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>,
     onContact?: (contact: Contact) => void,

@@ -1,5 +1,6 @@
 /** Runs requests on this node's replicas of placed shards, for its own clients and for other nodes. */
 import type { Receiver } from '../service/answer-room.js';
+import type { ReadBudget } from '../service/batch.js';
 import type { GetOptions } from '../service/kv-service.js';
 import type { KeyRequest } from '../service/operations/key-operations.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
@@ -14,8 +15,6 @@ export interface LocalShard {
   readonly service: ShardKvService;
   readonly replica: Replica;
 }
-
-export type ReadBudget = NonNullable<GetOptions['budget']>;
 
 /** By shard. */
 export type ReplicaViews = readonly (readonly [number, KeyspaceView])[];

@@ -19,7 +19,7 @@ import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js';
 import { callerHasLeft, forParts, roomFor } from '../service/answer-room.js';
-import type { OrderedWrite, WriteOrder } from '../service/batch.js';
+import type { OrderedWrite, ReadBudget, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/authorizer.js';
 import type { GetResult, TxnResult } from '../service/kv-service.js';
@@ -52,7 +52,7 @@ import {
 } from './find-shard.js';
 import { ReplicaPicker, type ReplicaPickerDeps, type Route } from './replica-picker.js';
 import { viewOfKeyspace } from './keyspace-view.js';
-import { budgetOf, type ReadBudget, withBudget } from './local-replicas.js';
+import { budgetOf, withBudget } from './local-replicas.js';
 import { type AnyOperation, failureOf, isWrite, mayRepeat, ReplicaFailure } from './replica-failure.js';
 import { RoutedStream } from './routed-stream.js';
 import { ShardViews } from './shard-views.js';

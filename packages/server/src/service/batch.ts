@@ -2,6 +2,9 @@
 import type { Clock, Timer } from '../env/env.js';
 import type { ShardRow } from '../registry/placement.js';
 
+/** What the reads of one answer may still return. */
+export type ReadBudget = { bytesLeft: number };
+
 /** Starts all items in this turn, so that writes share log entries and reads share one leadership check. */
 export function startBatch<Item, Result>(
   items: readonly Item[],

@@ -11,14 +11,8 @@ import type {
   TxnResponse,
   TxnResult as TxnResultMessage,
 } from '@kvorum/protocol/kvorum/v1/txn.js';
-import type {
-  GetOptions,
-  Txn,
-  TxnBranchResult,
-  TxnCompare,
-  TxnOperation,
-  TxnOperationResult,
-} from '../../service/kv-service.js';
+import type { ReadBudget } from '../../service/batch.js';
+import type { Txn, TxnBranchResult, TxnCompare, TxnOperation, TxnOperationResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
@@ -30,7 +24,7 @@ import { lifetimeOf, sessionOf } from './requests.js';
 export async function runTxn(
   request: TxnRequest,
   call: Pick<MethodCall, 'execute'>,
-  budget?: GetOptions['budget'],
+  budget?: ReadBudget,
 ): Promise<Init<TxnResponse>> {
   const converted = { txn: txnOf(request.txn), options: { session: sessionOf(request) }, budget };
   const result = await call.execute(operations.txn, request.keyspace, converted);

@@ -10,15 +10,8 @@ import { checkMayWait, type Receiver, roomFor } from '../answer-room.js';
 import { claimedKeys, rangesOfClaim } from './claims.js';
 import { withoutHistory } from './key-operations.js';
 import { checkNumbers, prefersNumber, withNumbers } from './number-compares.js';
-import type {
-  GetOptions,
-  Txn,
-  TxnBranchResult,
-  TxnOperation,
-  TxnOperationResult,
-  TxnResult,
-  WriteOptions,
-} from '../kv-service.js';
+import type { ReadBudget } from '../batch.js';
+import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange } from '../operation.js';
 import { notWritten, outcomeError, readsFailed, transactionRefused, txnAnswerFull } from '../public-errors.js';
 import { checkTxn } from '../request-checks.js';
@@ -30,7 +23,8 @@ import type { WholeTxn } from './whole-txn.js';
 const ROWS_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
 
-export interface TxnRequest extends Pick<GetOptions, 'budget'> {
+export interface TxnRequest {
+  readonly budget?: ReadBudget | undefined;
   readonly txn: Txn;
   readonly options: Pick<WriteOptions, 'session'>;
 }
@@ -109,7 +103,7 @@ export function leasesOf({ success, failure }: Transaction): bigint[] {
 }
 
 /** Takes the size of its rows from the budget of a batch. Throws if it has rows, and less than nothing is left. */
-export function spend(budget: GetOptions['budget'], result: TxnBranchResult): void {
+export function spend(budget: ReadBudget | undefined, result: TxnBranchResult): void {
   if (budget === undefined) return;
   const bytes = rowBytesOf(result);
   if (bytes > 0 && budget.bytesLeft < 0) throw txnAnswerFull;
@@ -131,7 +125,7 @@ function resultOf(
   txn: Txn,
   outcome: TransactionOutcome,
   receiver: Receiver | undefined,
-  budget: GetOptions['budget'],
+  budget: ReadBudget | undefined,
 ): TxnResult | Promise<TxnResult> {
   const { revision } = outcome;
   const fail = (error: unknown): never => {
