@@ -51,9 +51,15 @@ export class Rest {
     this.#cluster.log.add('--', `usual in ${REST_SECONDS} s: ${JSON.stringify(this.#usual)}`);
   }
 
-  /** Resolves with undefined at the end of the first quiet period, or in the end with the last period's figures. */
-  async whyNot(allowance: Allowance): Promise<string | undefined> {
+  /**
+   * Resolves with undefined at the end of the first quiet period, or in the end with the last period's figures.
+   * @param asking settles when the operator stops asking for `health`, which makes messages and connections of its own
+   */
+  async whyNot(allowance: Allowance, asking?: unknown): Promise<string | undefined> {
     const earlier: Activity[] = [];
+    let askedUntil = Number.POSITIVE_INFINITY;
+    const stop = (): void => void (askedUntil = earlier.length);
+    Promise.resolve(asking).then(stop, stop);
     for (let seconds = 0; ; seconds += 1) {
       earlier.push(this.#totals());
       const before = earlier[seconds - REST_SECONDS];
@@ -64,7 +70,8 @@ export class Rest {
           this.#cluster.log.add('--', `at rest after ${seconds} s: ${figures}`);
           return undefined;
         }
-        if (seconds === RESTS_WITHIN_SECONDS) return figures;
+        const isOwn = now.copies + now.elections > 0 || seconds >= askedUntil + REST_SECONDS;
+        if (seconds >= RESTS_WITHIN_SECONDS && isOwn) return figures;
       }
       await this.#sleep(1);
     }

@@ -63,10 +63,10 @@ export async function runTroubles(deps: IncidentDeps, rest: Rest): Promise<void>
   const { calls, cluster, faults, random, script, settle, signals, writes } = deps;
   const incident = new Incident(deps);
   const beginsEmpty = trouble === 'one shard';
-  const expectRest = async (when: string): Promise<void> => {
+  const expectRest = async (when: string, asking?: unknown): Promise<void> => {
     const lost = movesReplicas(trouble) ? deps.operator.members.filter(({ isOn }) => !isOn) : [];
     // Before the only shard splits, just three nodes have heartbeats for it.
-    const why = await rest.whyNot({ factor: beginsEmpty ? 2 : 1, redialed: lost.length });
+    const why = await rest.whyNot({ factor: beginsEmpty ? 2 : 1, redialed: lost.length }, asking);
     if (why !== undefined) script.end('the cluster comes to rest', `${when}: ${why}`);
   };
   await settle();
@@ -99,7 +99,8 @@ export async function runTroubles(deps: IncidentDeps, rest: Rest): Promise<void>
     ]);
     cluster.log.add('--', 'the trouble is repaired');
     const copies = new Map(rest.copies.entries());
-    await Promise.all([repair(), expectRest('after the repair')]);
+    const repairing = repair();
+    await Promise.all([repairing, expectRest('after the repair', repairing)]);
     load.healthy = deps.operator.members;
     await settle();
     for (const [shard, count] of movesReplicas(trouble) ? [] : rest.copies.entries()) {
