@@ -185,6 +185,11 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     traceMethods(TxnBuilder.prototype, 'txn.', (txn) => txn.#deps, ['commit']);
   }
 
+  /** For a queue's `addTo`: the identity of the branch that operations are added to now. */
+  get branch(): object {
+    return this.#branch;
+  }
+
   if<Target extends keyof TxnTargets>(
     key: Bytes,
     target: Target,

@@ -10,6 +10,8 @@ import { WaitingCall } from './waiting-call.js';
 export class AddCall extends WaitingCall<string[]> {
   readonly jobs: readonly NewJob[];
   readonly settings: JobSettings;
+  /** Resolves when its batch has ended. Undefined until that begins. */
+  batch: Promise<void> | undefined;
   /** Of the jobs that are stored so far. */
   readonly #ids: string[] = [];
   readonly #duplicates: string[] = [];
@@ -27,6 +29,11 @@ export class AddCall extends WaitingCall<string[]> {
   /** Its jobs that are not stored yet. */
   get rest(): readonly NewJob[] {
     return this.jobs.slice(this.#ids.length);
+  }
+
+  /** A call that has given up may still be written, because its batch goes on for the other calls. */
+  untilEnded(): Promise<unknown> {
+    return this.result.catch(() => this.batch);
   }
 
   /** Reports the next of its jobs. */

@@ -95,3 +95,23 @@ test('an add beyond the quota is refused once, and the next one works', async (t
   await a.queue.add('small');
   assert.deepEqual(requestsOf(a), ['Txn', 'Txn']);
 });
+
+for (const code of ['CANCELLED', 'TIMEOUT']) {
+  test(`an add that ends with ${code} holds its id until its batch has ended`, async (t) => {
+    const { a } = await start(t);
+    await a.queue.add('first');
+    const stop = new AbortController();
+    const [own, other] = code === 'TIMEOUT' ? [{ timeoutMs: 500 }, { timeoutMs: 60_000 }] : [{ signal: stop.signal }];
+    const adding = failure(a.queue.add(1, { id: 'x', ...own }));
+    a.onRequest = async (method) => {
+      if (method !== 'Txn') return;
+      a.onRequest = () => undefined;
+      stop.abort();
+      await adding;
+      // A `remove` that does not wait has ended after these round trips.
+      for (const key of ['a', 'b', 'c', 'd', 'e']) await a.client.get(key);
+    };
+    const [, removed] = await Promise.all([a.queue.add(2, { id: 'other', ...other }), a.queue.remove('x')]);
+    assert.deepEqual([(await adding).code, removed, await valuesOf(a.queue)], [code, true, ['first', 2]]);
+  });
+}

@@ -88,13 +88,19 @@ export class Adder {
     if (settings.group !== undefined) jobs.forEach(checkGroupJob);
     const call = new AddCall(this.#deps, jobs, settings, deadline, closer);
     const at = (deadline.leftMs === undefined ? 0 : 1) + (settings.group === undefined ? 0 : 2);
-    const lane = this.#lanes[at] ?? { calls: new Batcher((calls) => this.#addAll(calls)), held: new Line() };
+    const lane = this.#lanes[at] ?? { calls: new Batcher((calls) => this.#beginBatch(calls)), held: new Line() };
     this.#lanes[at] = lane;
     const ids = jobs[0]?.id === undefined ? undefined : jobs.map(({ id = '' }) => id);
-    const earlier = ids && this.ids.enter(ids, lane, call.result);
+    const earlier = ids && this.ids.enter(ids, lane, call.untilEnded());
     if (earlier === undefined && lane.held.isEmpty) lane.calls.push(call);
     else lane.held.run(earlier, () => lane.calls.push(call));
     return call.result;
+  }
+
+  #beginBatch(calls: readonly AddCall[]): Promise<void> {
+    const batch = this.#addAll(calls);
+    for (const call of calls) call.batch = batch;
+    return batch;
   }
 
   async #addAll(calls: readonly AddCall[]): Promise<void> {

@@ -49,6 +49,11 @@ test('a grant for each folder that 0.4.0 has is enough', async (t) => {
     await end();
     assert.equal(await client.count({ prefix: 'queues/q/ids/' }), 0);
   }
+  assert.equal(await queue.oldestWaitingMs(), 0);
+  await queue.addMany([1, 2, 3]);
+  assert.deepEqual(await queue.counts(), { waiting: 3, delayed: 0, active: 0, dead: 0 });
+  assert.deepEqual([await valuesIn(queue), await queue.clear('waiting')], [[1, 2, 3], 3]);
+  await assert.rejects(client.queue('other').counts(), { code: 'PERMISSION_DENIED' });
 });
 
 test('chains cost an ordinary add no request, and dropped jobs cost none each', async (t) => {

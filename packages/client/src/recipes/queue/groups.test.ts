@@ -171,6 +171,14 @@ test('addTo adds to a group in each branch, but not behind a job that may be a d
   await assert.rejects(queue.addTo(second, 2, { group: GROUP }), { code: 'INVALID_ARGUMENT', field: 'group' });
 });
 
+test('a second else() does not make addTo forget the first job of a group', async (t) => {
+  const { kv, queue } = await start(t);
+  const txn = kv.txn().if('missing', 'version', '>', 0);
+  for (const value of [1, 2]) await queue.addTo(txn.else(), value, { group: GROUP });
+  await txn.commit();
+  assert.deepEqual(await drain(queue), [1, 2]);
+});
+
 test('at a quota, groups go on and are repaired', async (t) => {
   const { kv: node } = await start(t);
   await node.cluster.keyspaces.create('small', { maxBytes: 1 << 20 });

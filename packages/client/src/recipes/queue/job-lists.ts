@@ -96,7 +96,7 @@ export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCount
     deps.countShallow({ prefix: queueKey(prefix, kind), revision, ...deadline.step() });
   const [jobs, parked, marks, active, dead, oversized] = await Promise.all([
     count('jobs'),
-    count('parked'),
+    count('parked').catch(ifParkedIsDenied(0)),
     count('marks'),
     heldJobs(call, revision),
     count('dead'),
@@ -169,14 +169,17 @@ export function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<QueueStor
   return {
     async list(range, limit) {
       const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
-      return (await list.toArray()).map((row) => ({
-        key: row.keyText(),
-        expiresAtMs: row.expiresAtMs,
-        modRevision: row.modRevision,
-      }));
+      const isParked = range.start.startsWith(queueKey(prefix, 'parked'));
+      const rows = await (isParked ? list.toArray().catch(ifParkedIsDenied([])) : list.toArray());
+      return rows.map((row) => ({ key: row.keyText(), expiresAtMs: row.expiresAtMs, modRevision: row.modRevision }));
     },
     count: async (range) => kv.count({ prefix, ...range, revision, ...deadline.step() }),
   };
+}
+
+/** A role with a grant for each folder may have none for `parked`. The dashboard's errors have a code, but another class. */
+function ifParkedIsDenied<Empty>(empty: Empty): (error: Error & { readonly code?: unknown }) => Empty | Promise<never> {
+  return (error) => (error.code === 'PERMISSION_DENIED' ? empty : Promise.reject(error));
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */

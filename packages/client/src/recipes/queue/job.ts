@@ -17,6 +17,7 @@ import type { Claimer } from './claimer.js';
 import { dropped, jsonBytes } from './job-json.js';
 import { Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
+import { WaitingCall } from './waiting-call.js';
 
 /** Options of a job's `retry`. */
 export interface RetryOptions extends CallOptions {
@@ -156,20 +157,10 @@ export class Job<T = unknown> {
       throw new ClientError('CONDITION_FAILED', `this attempt has already failed: ${hold.overdue.message}`);
     }
     const deadline = new Deadline(deps, options);
-    const { signal, leftMs } = deadline;
-    if (signal?.aborted === true) throw deadline.error(false);
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(deadline.error(true));
-      const timer = leftMs === undefined ? undefined : deps.clock.schedule(leftMs, giveUp);
-      const stopListening = signal && deps.aborts.listen(signal, giveUp);
-      void claimer
-        .end(hold, change)
-        .then(resolve, reject)
-        .finally(() => {
-          timer?.cancel();
-          stopListening?.();
-        });
-    });
+    if (deadline.signal?.aborted === true) throw deadline.error(false);
+    const call = new WaitingCall<void>(deps, deadline);
+    call.isWriting = true;
+    return call.follow(claimer.end(hold, change));
   }
 }
 

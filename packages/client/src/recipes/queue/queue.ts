@@ -344,10 +344,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /** Waits for earlier calls with the same id. */
   async #after(earlier: Promise<unknown> | undefined, deadline: Deadline): Promise<void> {
-    if (earlier === undefined) return;
-    const call = new WaitingCall<void>(this.#deps, deadline, this.#deps.view?.closer);
-    void earlier.then(() => call.succeed());
-    return call.result;
+    if (earlier !== undefined) await new WaitingCall(this.#deps, deadline, this.#deps.view?.closer).follow(earlier);
   }
 
   #add(jobs: readonly NewJob[], options: Parameters<typeof settingsOf>[0]): Promise<string[]> {

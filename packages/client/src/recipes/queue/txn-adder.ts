@@ -26,8 +26,8 @@ interface Caller {
   readonly inTurn?: (id: string) => Promise<void>;
 }
 
-/** For the current branch of each transaction: its groups by queue and name, and whether their first job has an id. */
-const groupsOfBranches = new WeakMap<Txn, Map<string, boolean>>();
+/** For each branch of a transaction: its groups by queue and name, and whether their first job has an id. */
+const groupsOfBranches = new WeakMap<object, Map<string, boolean>>();
 
 export class TxnAdder {
   readonly #deps: ProducerDeps;
@@ -94,8 +94,9 @@ export class TxnAdder {
   }
 
   /** A first job with an id may be a duplicate. Those behind it could then be parked in a group without a head. */
-  #isFirstOfGroup(txn: TxnBuilder, group: string, { id }: NewJob): boolean {
-    const groups = groupsOfBranch(txn);
+  #isFirstOfGroup({ branch }: TxnBuilder, group: string, { id }: NewJob): boolean {
+    const groups = groupsOfBranches.get(branch) ?? new Map<string, boolean>();
+    groupsOfBranches.set(branch, groups);
     const key = JSON.stringify([this.#deps.prefix.prefix('').join(), this.#name, group]);
     const firstHasId = groups.get(key);
     if (firstHasId === undefined) groups.set(key, id !== undefined);
@@ -103,18 +104,4 @@ export class TxnAdder {
     const message = `this branch already adds a job with an id to the group ${JSON.stringify(group)}, so it cannot add another; leave out that id, or use a second transaction`;
     throw invalidArgument('group', message);
   }
-}
-
-function groupsOfBranch(txn: TxnBuilder): Map<string, boolean> {
-  const known = groupsOfBranches.get(txn);
-  if (known !== undefined) return known;
-  const groups = new Map<string, boolean>();
-  groupsOfBranches.set(txn, groups);
-  // A transaction does not tell which branch is the current one.
-  const toElse = txn.else.bind(txn);
-  txn.else = () => {
-    groups.clear();
-    return toElse();
-  };
-  return groups;
 }

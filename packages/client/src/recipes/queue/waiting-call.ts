@@ -51,6 +51,12 @@ export class WaitingCall<Result> {
     return new Deadline(deps, { timeoutMs, signal: stop.signal });
   }
 
+  /** Ends the call with the outcome of this work, unless it gives up first. */
+  follow(work: Promise<Result>): Promise<Result> {
+    work.then(this.succeed.bind(this), this.fail.bind(this));
+    return this.result;
+  }
+
   /** Does nothing if the call is over. */
   succeed(result: Result): void {
     if (this.#end()) this.#settle?.resolve(result);
