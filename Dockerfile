@@ -1,7 +1,7 @@
 # A node of kvorum, and the command beside it: `docker build -t kvorum:0.6.0 .`. Settings are KVORUM_… variables (docs/configuration.md); those that are set
 # below win over a configuration file. Other machines can reach the client port, so a node starts only with rights, client certificates or trustNetwork.
 
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY . .
 # Everything that compiles, then once more only what runs; both as locked. No `--mount` for a cache: it needs BuildKit, which not every Docker uses.
@@ -10,7 +10,7 @@ RUN npm ci --ignore-scripts \
  && npm ci --ignore-scripts --omit=dev --workspaces=false \
  && rm -r lib/types lib/cjs
 
-FROM node:24-slim
+FROM node:26-slim
 LABEL org.opencontainers.image.title="kvorum" \
       org.opencontainers.image.description="A distributed, durable key-value store" \
       org.opencontainers.image.version="0.6.0" \

@@ -21,11 +21,11 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04-arm, macos-15]
-        node: ["24"]
-        # The oldest and the newest Node.js that kvorum supports.
+        node: ["26"]
+        # The oldest Node.js that kvorum supports, and the one before the newest.
         include:
           - { os: ubuntu-24.04, node: "20.19.0" }
-          - { os: ubuntu-24.04, node: "26" }
+          - { os: ubuntu-24.04, node: "24" }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
@@ -44,7 +44,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm test -- packages/client --skip .long. --skip .slow.
       - run: npm run platform-test windows
         if: ${{ !cancelled() }}

@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - id: matrix
         run: |
           jobs=$(bash .ci/run --matrix ${PARTS:+"$PARTS"})
@@ -42,7 +42,7 @@ jobs:
     timeout-minutes: 360
     container:
       # The tests install Debian's packages as root, and make namespaces and overlay mounts.
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 4g --volume /tmp
     steps:
       - uses: actions/checkout@v5

@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # With the development dependencies, because some of them are bundled into the package.
       - run: npm audit
       - run: npm audit --prefix scripts/reference
@@ -31,6 +31,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # Each run takes the next thousand, above those of .ci/run.
       - run: npm run sim -- --seeds 1000 --base-seed "$((1000000000 + GITHUB_RUN_NUMBER * 1000))" --jobs "$(nproc)"

@@ -31,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           # Trusted publishing needs npm 11.5.1.
           check-latest: true
       - uses: azure/setup-helm@v5

@@ -25,17 +25,18 @@ const scenariosOf = (words) =>
 const namesOf = (list) => list.map(({ name }) => name).sort();
 
 test('all parts together run each scenario once, except soak and overwrite', () => {
-  const names = chooseParts(['all']).filter((name) => !parts[name].isOnImageNode);
+  const names = chooseParts(['all']).filter((name) => !parts[name].isOnOldestNode);
   assert.deepEqual([...namesOf(scenariosOf(names)), 'overwrite', 'soak'].sort(), namesOf(scenarios));
 });
 
-test('the part image-node runs each command on the version of Node.js in the Dockerfile', () => {
-  const commands = commandsOf('image-node', 1).map((command) => /@(\d+) -- npm run (\S+)/.exec(command.join(' ')));
+test('the part oldest-node runs each command on the oldest Node.js that package.json allows', () => {
+  const commands = commandsOf('oldest-node', 1).map((command) => /@(\d+) -- npm run (\S+)/.exec(command.join(' ')));
   assert.deepEqual(
     commands.map(([, , script]) => script),
-    ['crash-test', 'cluster-test'],
+    ['check', 'test', 'crash-test', 'cluster-test'],
   );
-  for (const [, major] of commands) assert.ok(read('Dockerfile').includes(`\nFROM node:${major}-slim\n`));
+  for (const [, major] of commands)
+    assert.match(JSON.parse(read('package.json')).engines.node, RegExp(`^>=${major}\\.`));
 });
 
 test('each test file is in exactly one job of the workflows', () => {

@@ -8,7 +8,7 @@
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `isInMemory`: the nodes of its scenarios keep their data in memory, so that a slow disk does not fail them.
 // - `scripts(seed)`: npm scripts with their arguments.
-// - `isOnImageNode`: it repeats what other parts run, on the image's version of Node.js.
+// - `isOnOldestNode`: it repeats what other parts run, on the oldest supported version of Node.js.
 // - `isExtra`: it runs only by name, or with `extra` or `all`.
 // - `minutesMax`: the time limit of each command, if the usual one is too short.
 
@@ -130,11 +130,11 @@ export const parts = {
     scenarios: ['off-site', 'off-site-rclone'],
     isExtra: true,
   },
-  'image-node': {
-    about: "the crash test and the short scenarios, on the image's version of Node.js",
-    isOnImageNode: true,
+  'oldest-node': {
+    about: 'check, the short tests, the crash test and the short scenarios, on the oldest supported Node.js',
+    isOnOldestNode: true,
     needs: NETWORK,
-    scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`],
+    scripts: (seed) => ['check', 'test', `crash-test --rounds 10 --seed ${seed}`],
     scenarios: 'join crash wipe removed stop-all recover rolling-restart partition flood-tls'.split(' '),
     isExtra: true,
   },

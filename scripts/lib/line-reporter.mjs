@@ -32,9 +32,9 @@ function cpuSeconds() {
   return (user + system) / 1e6 + ticks / 100;
 }
 
-/** Notes without a file are the runner's own summary. */
-function note({ data: { message, file } }) {
-  return file === undefined ? undefined : { note: message };
+/** The runner's own summary has no place, or on Node.js 26 the start of the first file. */
+function note({ data: { message, line = 1, column = 1 } }) {
+  return line === 1 && column === 1 ? undefined : { note: message };
 }
 
 function outcome({ type, data }) {

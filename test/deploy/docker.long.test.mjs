@@ -1,6 +1,6 @@
 /**
  * Types the `docker build` of docs/kubernetes.md with a real Docker engine, and runs the image. Nothing is downloaded,
- * so the base is not the real `node:24-slim`: it is a stand-in with this machine's Node.js, npm and npm cache.
+ * so the base is not the real `node:26-slim`: it is a stand-in with this machine's Node.js, npm and npm cache.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

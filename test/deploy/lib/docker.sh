@@ -1,6 +1,6 @@
 #!/bin/sh
 # `docker.sh FOLDER LINE IMAGE`, as process 1 of separate namespaces without a network: starts a Docker engine with its files in FOLDER, imports
-# FOLDER/base as node:24-slim, types LINE, and uses the IMAGE that it builds.
+# FOLDER/base as node:26-slim, types LINE, and uses the IMAGE that it builds.
 set -eux
 folder=$1 line=$2 image=$3
 export DOCKER_HOST="unix://$folder/socket" DOCKER_CONFIG="$folder/client"
@@ -15,7 +15,7 @@ mount --bind -o ro /proc/sys/kernel /proc/sys/kernel
 # With "." as the parent, no control group outlives its container.
 dockerd --host "$DOCKER_HOST" --data-root "$folder/data" --cgroup-parent . --bridge none --iptables=false --log-level error &
 until docker version >/dev/null 2>&1; do kill -0 $!; done
-tar -C "$folder/base" -c . | docker import - node:24-slim
+tar -C "$folder/base" -c . | docker import - node:26-slim
 
 # Only the old builder is part of every Docker.
 DOCKER_BUILDKIT=0 sh -c "$line"

@@ -1,6 +1,6 @@
 module etcd-raft
 
-go 1.26
+go 1.27.0
 
 require (
 	github.com/cockroachdb/datadriven v1.0.2

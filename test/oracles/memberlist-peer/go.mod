@@ -1,6 +1,6 @@
 module memberlist-peer
 
-go 1.24.0
+go 1.27.0
 
 require github.com/hashicorp/memberlist v0.5.4
 
