@@ -83,6 +83,22 @@ test('ls --json has what an export has, and neither sends control characters to 
   assert.deepEqual([copy?.text(), Math.round((copy?.ttlMs ?? 0) / HOUR_MS)], [odd, 1]);
 });
 
+test('an import writes 128 keys at once, and each alone where one exists or has no room', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  const lines = (count: number, value: string) =>
+    Array.from({ length: count }, (_, at) => `${JSON.stringify({ key: `k${1_000 + at}`, value })}\n`).join('');
+  await kvorum('import -', { stdin: lines(200, 'old') });
+  assert.equal(new Set((await node.list().toArray()).map(({ modRevision }) => modRevision)).size, 2);
+  const { out } = await kvorum('import - --skip-existing', { stdin: lines(400, 'new') });
+  assert.equal(out, 'imported 200 keys: 200 created, 0 overwritten\nskipped 200 keys already there\n');
+  const values = (await node.list().toArray()).map((row) => row.text());
+  assert.deepEqual(values, [...Array(200).fill('old'), ...Array(200).fill('new')]);
+  await node.cluster.keyspaces.create('small', { maxBytes: '64KiB' });
+  const { err } = await kvorum('import - --keyspace small', { stdin: lines(100, 'x'.repeat(1_000)) });
+  const written = await node.keyspace('small').count();
+  assert.ok(written > 50 && err.includes(`stopped after at least ${written} of 100 keys`), err);
+});
+
 test('a dry run says what an import then does', async (t) => {
   const { node, kvorum } = await setUp(t);
   await node.set('a', 'old');

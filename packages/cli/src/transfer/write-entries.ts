@@ -1,6 +1,7 @@
 /** The second reading of an import, which writes the keys, or only looks which of them exist. */
-import { type Client, ClientError } from '@kvorum/client';
+import { type Client, ClientError, type SetResult, type Txn } from '@kvorum/client';
 import { StepSize, stepsOf } from '@kvorum/client/internal/base/step-size.js';
+import { chunksOf } from '@kvorum/client/internal/recipes/queue/batches.js';
 import { copyPasses, copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
 
@@ -16,6 +17,8 @@ const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX = 4 * 1024 * 1024;
 /** A dry run receives the values that exist, whose size it cannot know. */
 const LOOKS_MAX = 256;
+/** Some keys of a transaction that is refused for these reasons may still be written alone. */
+const REFUSALS: ReadonlySet<string> = new Set(['CROSS_SLOT', 'NO_SPACE', 'PERMISSION_DENIED', 'REQUEST_TOO_LARGE']);
 
 /** One part of the source is written, in steps, while the next is read. Stops after the first step with a failure. */
 export async function writeEntries(
@@ -25,6 +28,7 @@ export async function writeEntries(
   onDone: (outcome: Outcome, key: Buffer) => void,
 ): Promise<void> {
   const size = new StepSize();
+  const writer = new ChunkWriter(client, flags, onDone);
   let running: Promise<PromiseRejectedResult | undefined> = Promise.resolve(undefined);
   const finish = async (): Promise<void> => {
     const failure = await running;
@@ -32,8 +36,8 @@ export async function writeEntries(
   };
   const writePart = async (part: readonly Entry[]): Promise<PromiseRejectedResult | undefined> => {
     for (const step of stepsOf({ nowMs: () => performance.now() }, part, bytesOf, part.length, size)) {
-      const writes = step.map(async (entry) => onDone(await write(client, entry, flags), entry.key));
-      const failure = (await Promise.allSettled(writes)).find((result) => result.status === 'rejected');
+      const chunks = chunksOf(step, (entry) => ({ operations: 1, characters: bytesOf(entry) }));
+      const failure = await firstFailure(Array.from(chunks, (chunk) => writer.write(chunk)));
       if (failure !== undefined) return failure;
     }
     return undefined;
@@ -49,24 +53,83 @@ function bytesOf({ key, value }: Entry): number {
   return key.length + value.length;
 }
 
-async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: WriteFlags): Promise<Outcome> {
-  const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - Date.now();
-  if (leftMs !== undefined && leftMs <= 0) return 'expired';
-  // As a plain number, the client would take 57 years for a timestamp.
-  const ttl = leftMs === undefined ? undefined : `${leftMs}ms`;
-  const ifAbsent = flags.skipExisting === true || copyPassOf(key.toString('latin1'), value) === 'groups';
-  if (flags.dryRun === true) {
-    if ((await client.get(key)) === undefined) return 'created';
-    return ifAbsent ? 'existing' : 'overwritten';
+async function firstFailure(work: readonly Promise<unknown>[]): Promise<PromiseRejectedResult | undefined> {
+  return (await Promise.allSettled(work)).find((result) => result.status === 'rejected');
+}
+
+/** Writes many keys in one transaction, which takes half the CPU of single writes. If that is refused, writes each alone. */
+class ChunkWriter {
+  readonly #client: Client;
+  readonly #flags: WriteFlags;
+  readonly #onDone: (outcome: Outcome, key: Buffer) => void;
+  #hasSeveralSlots = false;
+
+  constructor(client: Client, flags: WriteFlags, onDone: (outcome: Outcome, key: Buffer) => void) {
+    this.#client = client;
+    this.#flags = flags;
+    this.#onDone = onDone;
   }
-  try {
-    const { version } = await client.set(key, value, { ttl, ifAbsent });
-    if (version === 0) return 'written';
-    return version === 1 ? 'created' : 'overwritten';
-  } catch (error) {
-    if (error instanceof ClientError && error.code === 'CONDITION_FAILED') return 'existing';
-    throw error;
+
+  async write(chunk: readonly Entry[]): Promise<void> {
+    const nowMs = Date.now();
+    const writes: Write[] = [];
+    for (const { key, value, expiresAtMs } of chunk) {
+      const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - nowMs;
+      // As a plain number, the client would take 57 years for a timestamp.
+      const ttl = leftMs === undefined ? undefined : `${leftMs}ms`;
+      const ifAbsent = this.#flags.skipExisting === true || copyPassOf(key.toString('latin1'), value) === 'groups';
+      if (leftMs !== undefined && leftMs <= 0) this.#onDone('expired', key);
+      else writes.push({ key, value, ttl, ifAbsent });
+    }
+    const isAlone = writes.length < 2 || this.#hasSeveralSlots || this.#flags.dryRun === true;
+    if (!isAlone && (await this.#writeTogether(writes))) return;
+    const failure = await firstFailure(
+      writes.map(async (write) => this.#onDone(await this.#writeAlone(write), write.key)),
+    );
+    if (failure !== undefined) throw failure.reason;
   }
+
+  /** False if nothing was written. */
+  async #writeTogether(writes: readonly Write[]): Promise<boolean> {
+    const txn: Txn = this.#client.txn();
+    for (const { key, value, ttl, ifAbsent } of writes) {
+      if (ifAbsent) txn.if(key, 'version', '=', 0);
+      txn.set(key, value, { ttl });
+    }
+    try {
+      const { succeeded, results } = await txn.commit();
+      if (succeeded)
+        for (const [at, { key }] of writes.entries()) this.#onDone(outcomeOf(results[at] as SetResult), key);
+      return succeeded;
+    } catch (error) {
+      if (!(error instanceof ClientError) || !REFUSALS.has(error.code) || error.mayHaveHappened) throw error;
+      this.#hasSeveralSlots ||= error.code === 'CROSS_SLOT';
+      return false;
+    }
+  }
+
+  async #writeAlone({ key, value, ttl, ifAbsent }: Write): Promise<Outcome> {
+    if (this.#flags.dryRun === true) {
+      if ((await this.#client.get(key)) === undefined) return 'created';
+      return ifAbsent ? 'existing' : 'overwritten';
+    }
+    try {
+      return outcomeOf(await this.#client.set(key, value, { ttl, ifAbsent }));
+    } catch (error) {
+      if (error instanceof ClientError && error.code === 'CONDITION_FAILED') return 'existing';
+      throw error;
+    }
+  }
+}
+
+interface Write extends Pick<Entry, 'key' | 'value'> {
+  readonly ttl: string | undefined;
+  readonly ifAbsent: boolean;
+}
+
+function outcomeOf({ version }: SetResult): Outcome {
+  if (version === 0) return 'written';
+  return version === 1 ? 'created' : 'overwritten';
 }
 
 /** A worker takes a job at once unless the key with its delay is there. So jobs and groups get readings of their own. */
@@ -82,7 +145,7 @@ async function* partsWithJobsLast(read: () => Entries, keysMax: number): AsyncGe
   }
 }
 
-/** A part has only the last value of a key, because retries can reorder its writes. */
+/** A part has only the last value of a key, because a transaction writes each key once. */
 async function* partsOf(
   source: Entries,
   keysMax: number,
