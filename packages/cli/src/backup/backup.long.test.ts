@@ -212,7 +212,7 @@ function shown(isErrorTty: boolean, isJson: boolean, stepMs: number): string {
     progress.update(done);
   }
   progress.finish();
-  const printed: Buffer | null = stderr.read();
+  const printed: Buffer | null = stderr.read(stderr.readableLength);
   return printed?.toString('utf8') ?? '';
 }
 

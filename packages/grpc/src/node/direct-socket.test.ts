@@ -54,6 +54,14 @@ test('bytes that were put back come first, and pauses lose nothing', async (t) =
   assert.ok(received.equals(sent));
 });
 
+test('all chunks that were put back are moved', async (t) => {
+  const { client, direct } = await connected(t, async (accepted) => {
+    for (const text of ['c', 'b', 'a']) accepted.unshift(Buffer.from(text));
+  });
+  client.end('d');
+  assert.equal(String(await readAll(direct)), 'abcd');
+});
+
 test('what the system does not take at once is queued in order', async (t) => {
   const { client, direct } = await connected(t);
   const sent = numbered(1 << 20);

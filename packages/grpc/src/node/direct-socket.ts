@@ -30,7 +30,8 @@ export class DirectSocket extends Socket {
     const holder = socket as Socket & { _handle?: Handle | null };
     const handle = holder._handle;
     if (typeof handle?.useUserBuffer !== 'function' || socket.destroyed || 'encrypted' in socket) return socket;
-    const unread: Buffer | null = socket.readableLength > 0 ? socket.read() : null;
+    // Without a size, Node.js 26 returns only the first chunk.
+    const unread: Buffer | null = socket.readableLength > 0 ? socket.read(socket.readableLength) : null;
     holder._handle = null;
     const direct = new DirectSocket(handle, socket);
     if (unread !== null) direct.unshift(unread);
