@@ -23,6 +23,7 @@ import { isOfAdapter, snippetsOf } from './snippets.mjs';
 /** What the snippets under these headings print. The others print nothing. */
 const PRINTED = {
   'The client': ['hello'],
+  'Order of calls': ['1234'],
   'Keys that expire, and leases': ['others may take over'],
   Watches: ['put jobs/1 print'],
   Mirrors: ['3', 'prices/tea 3'],
