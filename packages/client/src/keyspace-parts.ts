@@ -13,6 +13,7 @@ import { type CallOptions, timeoutOf } from './kv/call-options.js';
 import type { Leases } from './kv/leases.js';
 import { OpenLists } from './kv/open-lists.js';
 import { KeyedMutex } from './kv/keyed-mutex.js';
+import { SpareLeases } from './kv/spare-leases.js';
 import type { VerbDeps } from './kv/verb-deps.js';
 import { Resolver } from './servers/resolver.js';
 import type { Servers } from './servers/servers.js';
@@ -41,6 +42,7 @@ export class KeyspaceParts {
   readonly openLists: OpenLists;
   readonly watches: Watches;
   readonly updateMutex: KeyedMutex;
+  readonly spareLeases: SpareLeases;
   /** For calls that only the client's close ends. */
   readonly verbs: VerbDeps;
 
@@ -68,6 +70,7 @@ export class KeyspaceParts {
     this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
     this.watches = new Watches(upkeep, servers, dispatcher.startingWatches, options);
     this.updateMutex = new KeyedMutex(deps.clock);
+    this.spareLeases = new SpareLeases(upkeep.clock);
     const submit: VerbDeps['dispatcher']['submit'] = (operation, signal, level) => {
       this.use();
       dispatcher.submit(operation, signal, level);
@@ -90,6 +93,7 @@ export class KeyspaceParts {
       // Calls first: what the listeners of a lease's signal write belongs to the new history.
       this.dispatcher.leaveHistory();
       this.watches.leaveHistory();
+      this.spareLeases.clear();
       leases.leaveHistory(this);
     };
   }

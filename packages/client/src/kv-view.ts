@@ -81,12 +81,16 @@ export class KvView extends KeyCalls implements Kv {
     const countShallow: RecipeDeps['countShallow'] = (options) => countKeys(this.#listDeps(), options, true);
     const lasting = (): RecipeDeps => new KvView(parts, { ...parts.verbs, prefix }).#recipes;
     let unordered: KvView | undefined = verbs.isOrdered ? undefined : this;
+    let batching: VerbDeps | undefined;
     this.#recipes = {
       get kv() {
         return (unordered ??= new KvView(parts, { ...verbs, isOrdered: false }));
       },
+      batchedTxn: () => new TxnBuilder((batching ??= { ...verbs, isOrdered: false, mayBatch: true })),
       countShallow,
       leaseForJobs: (options) => parts.client.leases.grant(parts, verbs, options, true),
+      spareLeases: parts.spareLeases,
+      resumeLease: (spare) => parts.client.leases.resume(parts, verbs, spare),
       avoidsClaims: deps.avoidsClaims,
       waitUnclaimed: (range, signal) => waitUnclaimed(() => this.#listDeps(), range, signal),
       keyspace,

@@ -39,7 +39,7 @@ import { Deadlines } from './deadlines.js';
 import { type CallQueue, type LaneQueues, laneQueues } from './call-queue.js';
 import { KeyOrder } from './key-order.js';
 import { messageOf } from './messages.js';
-import { type GetOperation, isRead, type Operation, STALE_ANSWERS_MAX } from './operation.js';
+import { type GetOperation, isRead, type Operation, STALE_ANSWERS_MAX, txnMethod } from './operation.js';
 import { decideRetry } from './retry.js';
 import { type ShardBatch, ShardQueues } from './shard-queues.js';
 import { sharedRead } from './shared-read.js';
@@ -58,6 +58,9 @@ const SINGLES_IN_FLIGHT_MAX = 1_000;
  * so that other writes can proceed.
  */
 const UNBATCHED_IN_FLIGHT_MAX = 256;
+
+/** With this many writes before it, the transaction of a lock is sent alone, and passes them. */
+const BEFORE_TXN_MAX = 100;
 
 const WRITE_IN_DOUBT = 'this write may or may not be in its data; read the key before you write it again';
 /** A write that was made after a drop looks like one that was delayed, so both fail. */
@@ -149,6 +152,8 @@ export class Dispatcher {
     if (operation.kind !== 'single' && operation.isOrdered) {
       if (this.#mayKeepOrder) this.order.enter(operation);
       else if (operation.kind === 'write' && operation.spans !== undefined) operation.lane = Lane.singleWrite;
+    } else if (operation.kind === 'write' && operation.method === txnMethod && !this.#hasRoomInBatch) {
+      operation.lane = Lane.singleWrite;
     }
     const known = operation.kind === 'get' ? undefined : this.#options.untilKnown(operation.timeoutMs, signal, level);
     if (known === undefined) this.#begin(operation, signal, closer);
@@ -194,6 +199,12 @@ export class Dispatcher {
   get #mayKeepOrder(): boolean {
     const { featureLevel, isLevelSettled } = this.#servers;
     return this.#options.session && (featureLevel >= ORDER_LEVEL || !isLevelSettled);
+  }
+
+  /** Whether a transaction would leave with the next batch. Below that level, nodes take none in a batch. */
+  get #hasRoomInBatch(): boolean {
+    const { featureLevel, shards } = this.#servers;
+    return featureLevel >= ORDER_LEVEL && shards === undefined && this.#queues[Lane.write].length < BEFORE_TXN_MAX;
   }
 
   #begin(operation: Operation, signal: AbortSignal | undefined, closer: Closer | undefined): void {

@@ -22,6 +22,7 @@ import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
 import { type Moment, msSince, now } from './moment.js';
 import { singleCall } from './single-call.js';
+import type { SpareLease } from './spare-leases.js';
 import type { VerbDeps } from './verb-deps.js';
 
 /** Options of `lease`. */
@@ -134,6 +135,19 @@ export class Leases {
       if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART))
         return this.#keep(owner, id, ttlMs, sent, verbs.closer);
     }
+  }
+
+  /** Stops the keep-alives of a lease without revoking it. Its signal aborts with `reason`. */
+  static pause(lease: Lease, reason: unknown): SpareLease {
+    if (!(lease instanceof KeptLease)) throw new Error('bug in kvorum, please report it: this is no lease of a client');
+    lease.end(reason);
+    return { id: lease.id, ttlMs: lease.ttlMs, lived: lease.lived };
+  }
+
+  /** Keeps a paused lease alive again. @param verbs as for `grant` */
+  resume(owner: LeaseOwner, { closer }: VerbDeps, { id, ttlMs, lived }: SpareLease): Lease {
+    if (closer.isClosed) throw closer.error();
+    return this.#keep(owner, id, ttlMs, lived, closer);
   }
 
   async list(verbs: VerbDeps, options: CallOptions): Promise<readonly LeaseInfo[]> {
@@ -260,6 +274,10 @@ class KeptLease implements Lease {
 
   get signal(): AbortSignal {
     return this.#lost.signal;
+  }
+
+  get lived(): Moment {
+    return this.#lived;
   }
 
   async revoke(options: CallOptions = {}): Promise<void> {

@@ -25,7 +25,7 @@ export function sendTxn(
     const request = { key: someKeyOf(txn), bytes: checkSize(txn), txn, ...unsent };
     const operation = newOperation<WriteOperation<TxnResponse>>({
       kind: 'write',
-      lane: isOrdered ? Lane.write : Lane.singleWrite,
+      lane: isOrdered || deps.mayBatch === true ? Lane.write : Lane.singleWrite,
       isOrdered,
       spans: isOrdered ? spansOf(txn) : undefined,
       method: txnMethod,

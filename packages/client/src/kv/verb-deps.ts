@@ -12,6 +12,8 @@ export interface VerbDeps {
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined, level?: number): void };
   /** Whether calls on a key keep their order. Locks, queues and rate limits have their own, and must not wait. */
   readonly isOrdered: boolean;
+  /** Whether a transaction without an order joins a batch, too, unless it would have to wait for other writes. */
+  readonly mayBatch?: boolean;
   /** A promise only until a server has told. It rejects with TIMEOUT, KEYSPACE_NOT_FOUND or CANCELLED. */
   readonly isSharded: (options: CallOptions) => boolean | Promise<boolean>;
   /** The default time limit. */

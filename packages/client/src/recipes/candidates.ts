@@ -4,11 +4,19 @@
  *
  * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
  * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
+ *
+ * The last candidate revokes the lease. But if it was the only one, and found the lock free, it deletes its keys and
+ * leaves the lease to the next lock: see `kv/spare-leases.ts`.
+ *
+ * Longer than 400 lines because every step and every way to end changes the same sets of candidates.
  */
 import { Deferred } from '../base/deferred.js';
 import { ClientError, isDenial } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
+import { nextTurn } from '../base/next-turn.js';
+import { withoutStack } from '../base/without-stack.js';
 import { type CallOptions, checkedMs } from '../kv/call-options.js';
+import { Leases } from '../kv/leases.js';
 import type { Candidate, Outcome } from './candidate.js';
 import { checkOwnKey } from './own-key.js';
 import { type Ownable, OwnershipKeys, candidatesPrefix, type Entry, type Look, withGrants } from './ownership-keys.js';
@@ -30,6 +38,10 @@ const STEP_MS_MAX = 10_000;
 const REVOKE_MS_MAX = 3_600_000;
 /** An owner usually says when it leaves. Only after this time is its key watched, in case somebody deletes it. */
 const OWNER_WATCH_DELAY_MS = 250;
+/** A release whose delete takes longer also revokes the lease, which passes the queue of an overloaded node. */
+const RELEASE_MS = 250;
+/** How long the key of one who has left may block the line before the lease is given up, as a fraction of the ttl. */
+const REMOVAL_PART = 1 / 2;
 
 export class Candidates {
   readonly #deps: RecipeDeps;
@@ -56,6 +68,12 @@ export class Candidates {
   /** The latest deadline of all candidates so far. */
   #endMs = 0;
   #isRunning = false;
+  /** The number of candidates so far. */
+  #added = 0;
+  /** Whether the lease is a spare one that no write has used yet. Somebody may have revoked it. */
+  #isUntried = false;
+  /** In a sharded keyspace a lease holds only one slot, so it is of no use to other locks. */
+  #isSharded = true;
 
   constructor(deps: RecipeDeps, options: CandidatesOptions) {
     this.#deps = deps;
@@ -69,6 +87,7 @@ export class Candidates {
   /** @param endMs when its calls should time out, or infinity */
   add(candidate: Candidate, endMs: number): void {
     this.#endMs = Math.max(this.#endMs, endMs);
+    this.#added += 1;
     this.#arrived.add(candidate);
     this.#start();
   }
@@ -92,14 +111,20 @@ export class Candidates {
     this.#arrived.delete(candidate);
     if (this.#line.delete(candidate) || this.#joining.has(candidate) || wasOwner) this.#left.add(candidate);
     else removal.resolve();
+    const reason = withoutStack(
+      () => new ClientError('CANCELLED', `this program has given up the ${this.#options.kind}`),
+    );
     if (this.#closed.signal.aborted) {
       if (wasOwner) this.#revoke({});
-    } else if (this.#arrived.size + this.#line.size > 0) this.#start();
-    else {
+    } else if (this.#arrived.size + this.#line.size > 0) {
+      this.#start();
+      if (this.#left.has(candidate)) this.#limitRemoval(removal.promise);
+    } else {
       this.#close();
-      this.#revoke(wasOwner ? {} : this.#patiently());
+      if (wasOwner) this.#release(reason);
+      else this.#revoke(this.#patiently());
     }
-    candidate.ownership.abort(new ClientError('CANCELLED', `this program has given up the ${this.#options.kind}`));
+    candidate.ownership.abort(reason);
     return removal.promise;
   }
 
@@ -126,18 +151,18 @@ export class Candidates {
         await this.#endOfTurn();
       }
     } catch (error) {
-      this.#fail(
-        withGrants(error, this.#ownable, this.#deps),
-        waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting),
-      );
+      const isSpareVoid = this.#isUntried && (isDenial(error) || isLeaseGone(error));
+      if (isSpareVoid) this.#deps.spareLeases.clear();
+      const waited = waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting);
+      this.#fail(withGrants(error, this.#ownable, this.#deps), isSpareVoid ? new Set() : waited);
     }
     this.#isRunning = false;
   }
 
-  /** Those who arrive or leave in the same turn share a step. */
+  /** Those who arrive or leave in the same turn share a step, and the steps of all locks share a message. */
   #endOfTurn(): Promise<void> {
     const { clock } = this.#deps;
-    return new Promise((resolve) => (clock.defer === undefined ? resolve() : clock.defer(resolve)));
+    return clock.defer === undefined ? Promise.resolve() : nextTurn(clock);
   }
 
   /**
@@ -162,18 +187,25 @@ export class Candidates {
   }
 
   async #grant(): Promise<OwnershipKeys> {
-    const { kv, aborts } = this.#deps;
+    const { kv, spareLeases, resumeLease, isSharded } = this.#deps;
     const { kind, name, ttlMs } = this.#options;
     const ownable = { kind, ...(await storedName(this.#deps, name, this.#call())) };
     this.#ownable = ownable;
-    const lease = await kv.lease({ ttl: checkedMs(ttlMs), key: candidatesPrefix(ownable), ...this.#call() });
-    this.#keys = new OwnershipKeys(kv, ownable, lease);
+    const spare = spareLeases.take(ttlMs);
+    this.#isUntried = spare !== undefined;
+    const lease =
+      spare === undefined
+        ? await kv.lease({ ttl: checkedMs(ttlMs), key: candidatesPrefix(ownable), ...this.#call() })
+        : resumeLease(spare);
+    this.#keys = new OwnershipKeys(this.#deps, ownable, lease);
     if (this.#closed.signal.aborted) this.#revoke(this.#patiently());
-    aborts.listen(lease.signal, () => this.#lose(lease.signal.reason));
+    if (lease.signal.aborted) this.#lose(lease.signal.reason);
+    else lease.signal.addEventListener('abort', () => this.#lose(lease.signal.reason));
     // The lease may be from a keyspace that was created again, in which other programs use other keys.
     if ((await storedName(this.#deps, name, this.#call())).name !== ownable.name) {
       throw this.#deps.historyEnded(`the ${kind} was not taken; try again`);
     }
+    this.#isSharded = await isSharded(this.#call());
     return this.#keys;
   }
 
@@ -184,11 +216,12 @@ export class Candidates {
     const entry = keys.newEntry(keys.nextId());
     this.#joining = new Set([first]);
     const look = await keys
-      .look(entry.id, undefined, { value: first.value, entry }, this.#call())
+      .enter(entry, first.value, this.#call())
       .catch((error: unknown) => this.#refuseValue(first, error));
     this.#closed.signal.throwIfAborted();
     this.#joining = new Set();
     if (look === undefined) return;
+    this.#isUntried = false;
     this.#entry = entry;
     first.registration = look.own;
     if (!this.#arrived.delete(first)) return;
@@ -248,9 +281,8 @@ export class Candidates {
     const isMoved = entry?.key !== old.key;
     const deleted = isMoved ? [old.key, ...(old.id === registration?.id ? [] : [keys.keyOf(old.id)])] : [];
     let look: Look | undefined;
-    if (registration === undefined)
-      await this.#deps.kv.txn().delete(old.key).delete(keys.keyOf(old.id)).commit(this.#call());
-    else look = await keys.look(registration.id, registration.token, isMoved ? { entry, deleted } : {}, this.#call());
+    if (registration === undefined) await keys.deleteEntry(old, this.#call());
+    else look = await keys.look(registration, isMoved ? { entry, deleted } : {}, this.#call());
     this.#closed.signal.throwIfAborted();
     this.#entry = entry;
     if (gone !== undefined) this.#noteRemoved(gone);
@@ -361,6 +393,39 @@ export class Candidates {
     return all.filter((candidate) => candidate !== this.#owner);
   }
 
+  /** Ends the lease of the last owner, or makes it a spare one if no other write can be on its way. */
+  #release(reason: ClientError): void {
+    const { spareLeases, upkeep, history } = this.#deps;
+    const [keys, entry, began] = [this.#keys, this.#entry, history()];
+    const wasAlone = this.#added === 1 && keys !== undefined && entry?.isNew === true;
+    if (!wasAlone || this.#isSharded || !spareLeases.wants(this.#options.ttlMs)) return this.#revoke({});
+    const spare = Leases.pause(keys.lease, reason);
+    let isRevoked = false;
+    const revoke = (): void => {
+      timer.cancel();
+      if (!isRevoked) this.#revoke({});
+      isRevoked = true;
+    };
+    const timer = upkeep.schedule(RELEASE_MS, revoke);
+    const deleted = (): void => {
+      timer.cancel();
+      if (!isRevoked && history() === began) spareLeases.add(spare);
+      this.#settleLeft(undefined);
+    };
+    keys.deleteEntry(entry, {}).then(deleted, revoke);
+  }
+
+  /** Under overload, a step can wait much longer than the ttl, while keep-alives pass. */
+  #limitRemoval(removal: Promise<void>): void {
+    const timer = this.#deps.upkeep.schedule(this.#options.ttlMs * REMOVAL_PART, () => {
+      if (this.#owner !== undefined || this.#closed.signal.aborted) return;
+      for (const candidate of this.#close()) candidate.outcome.resolve({ kind: 'lost' });
+      this.#revoke(this.#patiently());
+    });
+    const cancel = (): void => timer.cancel();
+    removal.then(cancel, cancel);
+  }
+
   /** Deletes all keys. If that fails, they expire with the lease. */
   #revoke(call: CallOptions): void {
     const revoked = this.#keys?.lease.revoke(call) ?? Promise.resolve();
@@ -373,8 +438,7 @@ export class Candidates {
   /** Tells those who have left how the lease has ended. */
   #settleLeft(error: unknown): void {
     const wasDenied = isDenial(error) && isDenial(this.#keys?.lease.signal.reason);
-    const isGone =
-      error === undefined || wasDenied || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
+    const isGone = error === undefined || wasDenied || isLeaseGone(error);
     for (const candidate of this.#left.toArray()) {
       if (!isGone) candidate.removal?.reject(error);
       this.#noteRemoved(candidate);
@@ -391,4 +455,8 @@ export class Candidates {
     const timeoutMs = Number.isFinite(leftMs) ? Math.max(1, Math.min(leftMs, STEP_MS_MAX)) : undefined;
     return { signal: this.#closed.signal, timeoutMs };
   }
+}
+
+function isLeaseGone(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'LEASE_NOT_FOUND';
 }

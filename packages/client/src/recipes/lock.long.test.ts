@@ -18,6 +18,7 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
   const giveUp = new AbortController();
   setMaxListeners(0, giveUp.signal);
   const served: { at: number; token: number }[] = [];
+  const leasesBefore = new Set((await kv.leases()).map(({ id }) => id));
   const bytesBefore = traffic.bytes;
   let holders = 0;
   const calls = numbers(waiters).map((at) => {
@@ -45,7 +46,9 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
     inPrograms.toSorted((a, b) => (a % programs) - (b % programs) || a - b),
     'the calls of one program keep their order',
   );
-  assert.deepEqual([await kv.count(), await kv.leases()], [0, []]);
+  // The holder had found the lock free, so its lease is a spare one now.
+  const leases = (await kv.leases()).filter(({ id }) => !leasesBefore.has(id));
+  assert.deepEqual([await kv.count(), leases], [0, []]);
   return bytes;
 }
 

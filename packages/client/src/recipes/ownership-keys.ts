@@ -65,8 +65,6 @@ export interface Look {
 
 /** The changes to make in the same transaction as a look. */
 export interface Changes {
-  /** Writes the candidate's key with this value. */
-  readonly value?: string | undefined;
   /** Keys to delete. */
   readonly deleted?: readonly string[] | undefined;
   readonly entry?: Entry | undefined;
@@ -74,6 +72,7 @@ export interface Changes {
 
 /** How many keys without a place a look reads at first. Any earlier candidate among them is enough to wait for. */
 const SAMPLE_KEYS = 8;
+const CANNOT_FAIL = 'bug in kvorum, please report it: a transaction without comparisons has failed';
 
 /** The prefix of all candidates' keys. */
 export function candidatesPrefix({ kind, name }: Ownable): string {
@@ -91,14 +90,16 @@ export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
 export class OwnershipKeys {
   readonly lease: Lease;
   readonly #kv: Keys;
+  readonly #txn: Keys['txn'];
   readonly #prefix: string;
   readonly #index: string;
   readonly #idPrefix: string;
   #ids = 0;
 
-  constructor(kv: Keys, ownable: Ownable & StoredName, lease: Lease) {
+  constructor({ kv, batchedTxn }: RecipeDeps, ownable: Ownable & StoredName, lease: Lease) {
     this.lease = lease;
     this.#kv = kv;
+    this.#txn = batchedTxn;
     this.#prefix = candidatesPrefix(ownable);
     this.#idPrefix = candidateIdPrefix(lease.id);
     this.#index = indexPrefix(ownable.kind, ownable.name, ownable.tagEnd);
@@ -121,33 +122,46 @@ export class OwnershipKeys {
     return { key: indexKey(this.#index, 'at', sortableHex(Number.MAX_SAFE_INTEGER - token)), id, isNew: false };
   }
 
-  /**
-   * Makes the changes, and finds a candidate before the given one, which must be the first of its lease.
-   * @param token undefined if `changes` writes the key, so that all others are before it
-   */
-  async look(id: string, token: number | undefined, changes: Changes, call: CallOptions): Promise<Look> {
-    const key = this.keyOf(id);
+  /** Deletes an entry and the key that it stands for, in one write. */
+  async deleteEntry({ key, id }: Entry, call: CallOptions): Promise<void> {
+    await this.#txn().delete(key).delete(this.keyOf(id)).commit(call);
+  }
+
+  /** Writes a new entry and its candidate's key. All other candidates are before it, so any of them will do. */
+  async enter({ key, id }: Entry, value: string, call: CallOptions): Promise<Look> {
+    const { lease } = this;
+    const { revision, succeeded, results } = await this.#txn()
+      .list({ prefix: this.#prefix, limit: SAMPLE_KEYS, keysOnly: true })
+      .set(this.keyOf(id), value, { lease })
+      .set(key, id, { lease })
+      .commit(call);
+    if (!succeeded) throw new Error(CANNOT_FAIL);
+    const [sample] = results;
+    const own = { id, token: revision };
+    const before = inLine(sample.rows, this.#prefix).at(-1)?.keyText();
+    // Locks with longer names can fill the sample.
+    return before === undefined && sample.more ? this.look(own, {}, call) : { revision, own, before };
+  }
+
+  /** Makes the changes, and finds a candidate before the given one, which must be the first of its lease. */
+  async look(own: Registration, changes: Changes, call: CallOptions): Promise<Look> {
+    const key = this.keyOf(own.id);
     const { lease } = this;
     const placed = indexKey(this.#index, 'at');
     const fresh = { prefix: indexKey(this.#index, 'new') };
     const unindexed = { start: this.#prefix, end: this.#prefix + INDEXED, keysOnly: true };
-    const start = token === undefined ? placed : `${this.entryAt({ id, token }).key}\0`;
-    const txn = this.#kv
-      .txn()
+    const start = `${this.entryAt(own).key}\0`;
+    const txn = this.#txn()
       .list({ start: key, end: `${key}\0`, keysOnly: true })
       .list({ start, end: placed + INDEXED, limit: 2 })
       .list({ ...fresh, limit: SAMPLE_KEYS })
       .list({ ...unindexed, limit: SAMPLE_KEYS });
-    if (changes.value !== undefined) txn.set(key, changes.value, { lease });
     if (changes.entry !== undefined) txn.set(changes.entry.key, changes.entry.id, { lease });
     for (const deleted of changes.deleted ?? []) txn.delete(deleted);
     const { revision, succeeded, results } = await txn.commit(call);
-    if (!succeeded) throw new Error('bug in kvorum, please report it: a transaction without comparisons has failed');
+    if (!succeeded) throw new Error(CANNOT_FAIL);
     const [found, next, freshSample, unindexedSample] = results;
-    if (token !== undefined && found.rows[0]?.createRevision !== token) {
-      return { revision, own: undefined, before: undefined };
-    }
-    const own = { id, token: token ?? revision };
+    if (found.rows[0]?.createRevision !== own.token) return { revision, own: undefined, before: undefined };
     const read = { ...call, revision };
     const lastIn = async (range: TxnListOptions, prefix: string, sample?: TxnRows) => {
       const seen = lastBefore(sample?.rows ?? [], prefix, own.token);
@@ -169,7 +183,7 @@ export class OwnershipKeys {
   }
 }
 
-/** A server advises a grant on the key that it refused, which is never used again. This names the prefixes instead. */
+/** A server advises a grant on the key that it refused, which no other lease uses. This names the prefixes instead. */
 export function withGrants(
   error: unknown,
   ownable: (Ownable & StoredName) | undefined,

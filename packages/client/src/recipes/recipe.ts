@@ -6,18 +6,25 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { CallOptions } from '../kv/call-options.js';
 import type { ClaimRange } from '../kv/claims.js';
+import type { Lease } from '../kv/leases.js';
+import type { SpareLease, SpareLeases } from '../kv/spare-leases.js';
 import type { VerbDeps } from '../kv/verb-deps.js';
 import type { History } from '../servers/history.js';
 import type { Keys } from './keys.js';
 
 export interface RecipeDeps {
   readonly kv: Keys;
+  /** As `kv.txn`, but it shares a message with other writes. */
+  readonly batchedTxn: Keys['txn'];
   /** Counts the keys with a prefix, except those with a further slash: they belong to a recipe with a longer name. */
   readonly countShallow: (
     options: CallOptions & { readonly prefix: string; readonly revision: number },
   ) => Promise<number>;
   /** A lease that a full node still grants. */
   readonly leaseForJobs: Keys['lease'];
+  readonly spareLeases: SpareLeases;
+  /** Keeps a spare lease alive, until `kv` is closed. */
+  readonly resumeLease: (spare: SpareLease) => Lease;
   readonly avoidsClaims?: ClientDeps['avoidsClaims'];
   /** Resolves when the range has an unclaimed key, when the client is in another history, or when the signal aborts. */
   readonly waitUnclaimed: (range: ClaimRange, signal: AbortSignal) => Promise<void>;

@@ -18,11 +18,6 @@ function program(): Promise<Client> {
   return connect(node.clientAddress ?? '');
 }
 
-/** How many messages the node received. */
-function sent(client: Client): number {
-  return client.stats().servers.reduce((sum, { reads, writes }) => sum + reads + writes, 0);
-}
-
 test('a lock is granted in order of arrival, with increasing tokens', async () => {
   const first = await kv.lock('fair');
   const order: number[] = [];
@@ -73,12 +68,7 @@ test("a program that stops waiting leaves the lock's queue at once", async () =>
   await lock.release();
 });
 
-test('a lock and its release take three round trips, and names that share a prefix are different locks', async () => {
-  await kv.withLock('warm', () => undefined);
-  const before = sent(kv);
-  const lock = await kv.lock('a');
-  await lock.release();
-  assert.equal(sent(kv) - before, 3);
+test('names that share a prefix are different locks', async () => {
   await using _ = await kv.lock('a');
   await using __ = await kv.lock('a/b', { wait: 0 });
 });

@@ -15,6 +15,8 @@ export interface Tap {
   aheadMs: number;
   /** If set, the wall clock stands still at this time, plus `aheadMs`. */
   stoppedAtMs?: number;
+  /** While true, the timers that it sets never run, so that a busy machine causes no further calls. */
+  skipsTimers?: boolean;
   /** If true, its workers choose their own jobs. */
   avoidsClaims?: boolean;
   /** Runs before a call is sent. */
@@ -25,7 +27,7 @@ export interface Tap {
 
 export function tappedClient(address: string, given: ClientOptions = {}): Tap {
   const options = { ...resolveClientOptions(given), seeds: [address], tls: undefined };
-  const { clock, random, connections } = createNodeDeps(options);
+  const { clock, random, connections, process } = createNodeDeps(options);
   const begin = (path: string): string => {
     const method = path.slice(path.lastIndexOf('/') + 1);
     tap.calls.push(method);
@@ -60,8 +62,14 @@ export function tappedClient(address: string, given: ClientOptions = {}): Tap {
     onAnswer: () => undefined,
   };
   const deps = {
-    clock: { ...clock, wallMs: () => (tap.stoppedAtMs ?? Date.now()) + tap.aheadMs },
+    clock: {
+      ...clock,
+      wallMs: () => (tap.stoppedAtMs ?? Date.now()) + tap.aheadMs,
+      schedule: (delayMs: number, run: () => void) =>
+        tap.skipsTimers === true ? { cancel: () => undefined } : clock.schedule(delayMs, run),
+    },
     random,
+    process,
     connections: { open },
     avoidsClaims: () => tap.avoidsClaims === true,
   };

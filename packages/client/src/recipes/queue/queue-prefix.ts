@@ -13,7 +13,16 @@ import type { Deadline } from './deadline.js';
 export interface ProducerDeps
   extends Omit<
     RecipeDeps,
-    'kv' | 'leaseForJobs' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded' | 'owner'
+    | 'kv'
+    | 'batchedTxn'
+    | 'leaseForJobs'
+    | 'spareLeases'
+    | 'resumeLease'
+    | 'waitUnclaimed'
+    | 'strictJson'
+    | 'upkeep'
+    | 'historyEnded'
+    | 'owner'
   > {
   readonly kv: Pick<RecipeDeps['kv'], 'get' | 'getMany' | 'list' | 'count' | 'set' | 'txn'>;
 }
