@@ -91,6 +91,7 @@ export class KvView extends KeyCalls implements Kv {
       leaseForJobs: (options) => parts.client.leases.grant(parts, verbs, options, true),
       spareLeases: parts.spareLeases,
       resumeLease: (spare) => parts.client.leases.resume(parts, verbs, spare),
+      process: deps.process,
       avoidsClaims: deps.avoidsClaims,
       waitUnclaimed: (range, signal) => waitUnclaimed(() => this.#listDeps(), range, signal),
       keyspace,

@@ -1,5 +1,6 @@
 /** The Coordination page: the locks, elections and leases of a keyspace. */
 import type { JSX } from 'preact';
+import { holdersIn, limitIn, processIn } from '@kvorum/protocol/internal/lock-value.js';
 import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clockTime, count, duration } from './format.js';
 import { baseOf, keyPath, type Row, showKey } from './key.js';
@@ -14,7 +15,7 @@ import { Table } from './table.js';
 const LEASES_MAX = 100;
 /** How many leases are read to find those of the owners. */
 const CLAIM_LEASES_MAX = 2_000;
-const WAITERS_SHOWN = 3;
+const CANDIDATES_SHOWN = 3;
 
 export function Coordination(place: RecipePlace): JSX.Element {
   const me = useMe();
@@ -41,6 +42,8 @@ function maySeeLeases(me: Me): boolean {
 }
 
 interface Held extends Claim {
+  /** Only a semaphore has more than one. The time, the lease and the token are those of the first. */
+  readonly holders: readonly Row[];
   /** When this page first saw the owner. A node does not keep the time of a write. */
   readonly seenMs: number;
   readonly lease: Lease | undefined;
@@ -54,46 +57,53 @@ interface ClaimsProps {
 }
 
 function Claims({ folder, title, owner: heading }: ClaimsProps): JSX.Element {
-  const { keyspace, prefix } = folder;
+  const { keyspace, below, prefix } = folder;
+  const isLock = prefix === below + recipeFolders.lock;
   const me = useMe();
   const read = async (known: readonly Held[]): Promise<Listed<Held>> => {
     const { items, hasMore } = await readAll(folder, (part) => readClaims(folder, part));
     const all = items.length > 0 && maySeeLeases(me) ? await readLeases(keyspace, CLAIM_LEASES_MAX) : [];
     const leases = new Map(all.map((lease) => [lease.id, lease]));
-    const seen = new Map(known.map(({ line, seenMs }) => [line[0]?.key, seenMs]));
+    const seen = new Map(known.map(({ line, seenMs }) => [line[0]?.createRevision, seenMs]));
     const held = items.map(({ name, line }) => {
       const lease = leases.get((line[0] && leaseOf(line[0])) ?? '');
-      return { name, line, lease, seenMs: seen.get(line[0]?.key) ?? Date.now() };
+      const holders = holdersIn(line, ({ preview = '' }) => (isLock ? limitIn(preview) : 1));
+      return { name, line, holders, lease, seenMs: seen.get(line[0]?.createRevision) ?? Date.now() };
     });
     return { items: held, hasMore };
   };
-  // The candidates of a lock have no value. Their lease tells the programs apart.
+  // A lock of 0.6.0 names no process. Its lease tells the programs apart.
   const link = (row: Row): JSX.Element => {
     const lease = leaseOf(row);
-    const name = row.preview || (lease === undefined ? row.key?.split('/').at(-1) : `lease ${lease}`);
+    const said = isLock ? processIn(row.preview ?? '') : row.preview;
+    const name = said || (lease === undefined ? row.key?.split('/').at(-1) : `lease ${lease}`);
+    const href = hashOf({ ...keysOf(keyspace), prefix, selected: keyPath(row) });
     return (
-      <a key={row.key} href={hashOf({ ...keysOf(keyspace), prefix, selected: keyPath(row) })}>
+      <a key={row.key} title={lease && `lease ${lease}`} href={href}>
         {showKey({ key: name?.slice(0, TEXT_CHARS) ?? '' })}
       </a>
     );
   };
+  const links = (rows: readonly Row[]): JSX.Element => (
+    <>
+      {count(rows.length)}
+      {rows.length > 0 && ': '}
+      {rows.slice(0, CANDIDATES_SHOWN).map(link)}
+      {rows.length > CANDIDATES_SHOWN && '…'}
+    </>
+  );
   return (
     <Section title={title} read={read}>
       {(claims) => (
         <Table label={title} columns={['Name', heading, 'Since', 'Lease left', 'Token', 'Waiting']}>
-          {claims.map(({ name, line: [owner, ...waiting], seenMs, lease }) => (
+          {claims.map(({ name, line, holders, seenMs, lease }) => (
             <tr key={name}>
               <td title={name}>{showName(keyspace, name)}</td>
-              <td>{owner && link(owner)}</td>
+              <td>{holders.length > 1 ? links(holders) : holders.map(link)}</td>
               <td title="When this page first saw it">{clockTime(seenMs)} or earlier</td>
               <td>{lease ? `${duration(lease.remainingMs)} of ${duration(lease.ttlMs)}` : '–'}</td>
-              <td>{owner?.createRevision}</td>
-              <td>
-                {count(waiting.length)}
-                {waiting.length > 0 && ': '}
-                {waiting.slice(0, WAITERS_SHOWN).map(link)}
-                {waiting.length > WAITERS_SHOWN && '…'}
-              </td>
+              <td>{holders[0]?.createRevision}</td>
+              <td>{links(line.slice(holders.length))}</td>
             </tr>
           ))}
         </Table>

@@ -53,3 +53,18 @@ test('elect shows the leader, and the next one when it leaves', async (context) 
   assert.deepEqual(await Promise.all([first, second, watching]), [0, 0, 0]);
   assert.equal((await run(['elect', 'e', ...at, '--', 'x'])).code, 2);
 });
+
+test('with --limit, that many hold the lock at once', async (context) => {
+  const at = ['--limit', '2', '-e', await startMemoryNode(context)];
+  const terminals = [createTestTerminal(), createTestTerminal()];
+  const holding = terminals.map((terminal) => start(['lock', 'a', ...at], terminal));
+  for (const terminal of terminals) await terminal.printed('a\ttoken ');
+  assert.deepEqual(await run(['lock', 'a', '--wait', '0s', ...at, '--', 'never']), {
+    code: 1,
+    out: '',
+    err: 'kvorum: the lock "a" is held by as many callers as their limits allow\n',
+  });
+  for (const terminal of terminals) terminal.signal('SIGINT');
+  assert.deepEqual(await Promise.all(holding), [0, 0]);
+  assert.equal((await run(['elect', 'e', 'ann', ...at])).code, 2);
+});

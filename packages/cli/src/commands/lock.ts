@@ -10,13 +10,14 @@ import { exitCodes } from '../exit-codes.js';
 import { runLockedCommand } from '../lock/locked-command.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, readDelay, readTtl, sameKeyspace } from './client-flags.js';
+import { addDataFlags, type ClientFlags, limitOption, readDelay, readTtl, sameKeyspace } from './client-flags.js';
 import type { CommandDeps } from './command-deps.js';
 import { wordsAfterDashes } from './run-on-change.js';
 
 interface LockFlags extends ClientFlags {
   readonly ttl: number;
   readonly wait?: number;
+  readonly limit?: number;
   readonly waitForAll?: boolean;
 }
 
@@ -24,6 +25,7 @@ const LOCK_EXAMPLES = `
 Examples:
   kvorum lock nightly-report -- ./report.sh
   kvorum lock nightly-report --wait 0s -- ./report.sh     give up at once if another machine has the lock
+  kvorum lock builds --limit 3 -- make                    a semaphore: at most three at a time
   kvorum lock maintenance                                 hold the lock until Ctrl-C
 
 The command gets the lock's fencing token in KVORUM_TOKEN. The lock is held until
@@ -73,11 +75,12 @@ export function lockCommands(deps: CommandDeps): readonly Command[] {
     .description('Waits for a lock, and holds it while the command runs. Without a command, holds it until Ctrl-C.')
     .argument('<name>', 'name of the lock')
     .argument('[command...]', 'after --: the command to run')
+    .addOption(limitOption('--limit <n>', 'how many may hold the lock at once, as a semaphore (default: 1)'))
     .addHelpText('after', LOCK_EXAMPLES)
     .action(async (_name: string, _words: readonly string[], flags: LockFlags, self: Command) => {
       const { words, given } = argumentsOf(self, 1);
       const [name = ''] = given;
-      await hold(deps, flags, words, (client, options) => client.lock(name, options));
+      await hold(deps, flags, words, (client, options) => client.lock(name, { ...options, limit: flags.limit }));
     });
   const elect = new Command('elect')
     .summary('run a leader election for your own application')

@@ -122,6 +122,8 @@ export interface ClientDeps {
   readonly random: ClientRandom;
   /** The client's only access to the network. */
   readonly connections: Connections;
+  /** The process that the value of a lock names. Optional. */
+  readonly process?: { readonly host: string; readonly pid: number } | undefined;
   /** With true, the client opens no connection and starts no timer before its first call. */
   readonly isLazy?: boolean | undefined;
   /** The error message for calls made after the client was closed. Default: `the client is closed`. */

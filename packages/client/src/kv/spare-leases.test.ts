@@ -11,7 +11,7 @@ import { tappedClient } from '../testing/tapped-client.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
 import { SpareLeases } from './spare-leases.js';
 
-const ttl = '1h';
+const TTL = '1h';
 
 /** The tapped client has one spare lease. */
 async function setUp(t: TestContext) {
@@ -23,7 +23,7 @@ async function setUp(t: TestContext) {
   await tap.client.set('warm', '');
   await tap.client.delete('warm');
   tap.skipsTimers = true;
-  await tap.client.withLock('warm', () => undefined, { ttl });
+  await tap.client.withLock('warm', () => undefined, { ttl: TTL });
   /** The calls since the last time. The client asks for the servers whenever it likes. */
   const newCalls = (): string[] => tap.calls.splice(0).filter((method) => method !== 'GetServers');
   newCalls();
@@ -45,7 +45,7 @@ test('a free lock is one write and its release another, also with wait and signa
   const { kv, other, newCalls } = await setUp(t);
   for (const more of [{}, { wait: 0 }, { wait: '1m', signal: new AbortController().signal }]) {
     for (const view of [kv, kv.prefix('app/')]) {
-      const lock = await view.lock('a', { ttl, ...more });
+      const lock = await view.lock('a', { ttl: TTL, ...more });
       assert.deepEqual(newCalls(), ['Txn']);
       await lock.release();
       assert.deepEqual([newCalls(), lock.signal.aborted], [['Txn'], true]);
@@ -56,7 +56,7 @@ test('a free lock is one write and its release another, also with wait and signa
 
 test('locks of the same turn share a message, and each has its own lease', async (t) => {
   const { kv, other, newCalls } = await setUp(t);
-  const takeAll = () => Promise.all(['a', 'b', 'c'].map((name) => kv.lock(name, { ttl })));
+  const takeAll = () => Promise.all(['a', 'b', 'c'].map((name) => kv.lock(name, { ttl: TTL })));
   await Promise.all((await takeAll()).map((lock) => lock.release()));
   newCalls();
   await takeAll();
@@ -66,7 +66,7 @@ test('locks of the same turn share a message, and each has its own lease', async
 test('a lock does not wait for a burst of writes of its client', async (t) => {
   const { tap, kv } = await setUp(t);
   const writes = Array.from({ length: 20_000 }, (_, at) => kv.set(`burst/${at}`, ''));
-  const lock = await kv.lock('a', { ttl });
+  const lock = await kv.lock('a', { ttl: TTL });
   assert.ok(tap.calls.includes('Txn') && lock.token < ((await writes.at(-1))?.revision ?? 0));
   await Promise.all(writes);
 });
@@ -74,17 +74,17 @@ test('a lock does not wait for a burst of writes of its client', async (t) => {
 test('the first lock after a suspension gets a new lease', async (t) => {
   const { tap, kv, newCalls } = await setUp(t);
   tap.aheadMs = 20 * 60_000;
-  await kv.lock('a', { ttl });
+  await kv.lock('a', { ttl: TTL });
   assert.deepEqual(newCalls(), ['GrantLease', 'Txn']);
 });
 
 test('a lock works after somebody has revoked the spare leases', async (t) => {
   const { address, kv, other, newCalls } = await setUp(t);
-  await Promise.all(['a', 'b', 'c'].map((name) => kv.withLock(name, () => undefined, { ttl })));
+  await Promise.all(['a', 'b', 'c'].map((name) => kv.withLock(name, () => undefined, { ttl: TTL })));
   for (const { id } of await other.leases())
     assert.equal((await fetch(`http://${address}/leases/${id}`, { method: 'DELETE' })).ok, true);
   newCalls();
-  await kv.lock('a', { ttl, wait: 0 });
+  await kv.lock('a', { ttl: TTL, wait: 0 });
   assert.deepEqual(
     newCalls().filter((method) => method !== 'RevokeLease'),
     ['Txn', 'GrantLease', 'Txn'],
@@ -107,20 +107,20 @@ test('a spare lease expires, and one that a lock has taken is kept alive', async
 test('closing a view ends its lock on a spare lease, and no other', async (t) => {
   const { kv } = await setUp(t);
   const view = kv.prefix('app/');
-  const [ofView, ofClient] = [await view.lock('a', { ttl }), await kv.lock('a', { ttl })];
+  const [ofView, ofClient] = [await view.lock('a', { ttl: TTL }), await kv.lock('a', { ttl: TTL })];
   await view.close();
   assert.deepEqual([ofView.signal.aborted, ofClient.signal.aborted], [true, false]);
 });
 
 test('a release passes the writes that wait, and leaves other locks alone', async (t) => {
   const { kv, other, stallWrites } = await setUp(t);
-  const [released, kept] = [await kv.lock('a', { ttl }), await kv.lock('b', { ttl })];
+  const [released, kept] = [await kv.lock('a', { ttl: TTL }), await kv.lock('b', { ttl: TTL })];
   const { resume } = stallWrites();
   await released.release();
   await other.lock('a', { wait: 0 });
   resume.resolve();
   assert.equal((await kept.guard(kv.txn()).commit()).succeeded, true);
-  assert.equal((await failure(kv.lock('a', { ttl, wait: 0 }))).code, 'CONDITION_FAILED');
+  assert.equal((await failure(kv.lock('a', { ttl: TTL, wait: 0 }))).code, 'CONDITION_FAILED');
 });
 
 test('a hand-over that has to wait frees the lock, and its waiter queues again', async (t) => {
@@ -138,12 +138,12 @@ test('a take that arrives after it was cancelled writes nothing', async (t) => {
   const { tap, kv, other, stallWrites } = await setUp(t);
   const { reached, resume } = stallWrites();
   const cancel = new AbortController();
-  const taking = failure(kv.lock('a', { ttl, signal: cancel.signal }));
+  const taking = failure(kv.lock('a', { ttl: TTL, signal: cancel.signal }));
   await reached.promise;
   cancel.abort();
   assert.equal((await taking).code, 'CANCELLED');
   resume.resolve();
-  await kv.withLock('b', () => undefined, { ttl });
+  await kv.withLock('b', () => undefined, { ttl: TTL });
   assert.deepEqual([await other.count(), tap.calls.includes('RevokeLease')], [0, true]);
 });
 

@@ -1,4 +1,5 @@
 /** Clock, random numbers and connections of a real machine. */
+import { hostname } from 'node:os';
 import { socketConnector } from '@kvorum/grpc/internal/node/connector.js';
 import { createRealClock } from '@kvorum/grpc/internal/node/real-clock.js';
 import { setImmediate, wallMs } from '@kvorum/grpc/internal/node/real-time.js';
@@ -35,6 +36,7 @@ export function createNodeDeps(options: NodeDepsOptions): ClientDeps {
     },
     random: { next: () => Math.random() },
     connections: grpcConnections({ clock, connectorOf }, options),
+    process: { host: hostname(), pid: process.pid },
     isLazy: true,
   };
 }

@@ -5,6 +5,9 @@
  * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
  * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
  *
+ * With a limit above 1, the first ones in line are all owners, and the first waiter follows a {@link SemaphoreLine}. Their
+ * lease can outlast a failure for long, so until then the forgotten keys are deleted again and again.
+ *
  * The last candidate revokes the lease. But if it was the only one, and found the lock free, it deletes its keys and
  * leaves the lease to the next lock: see `kv/spare-leases.ts`.
  *
@@ -19,13 +22,24 @@ import { type CallOptions, checkedMs } from '../kv/call-options.js';
 import { Leases } from '../kv/leases.js';
 import type { Candidate, Outcome } from './candidate.js';
 import { checkOwnKey } from './own-key.js';
-import { type Ownable, OwnershipKeys, candidatesPrefix, type Entry, type Look, withGrants } from './ownership-keys.js';
-import type { RecipeDeps } from './recipe.js';
+import {
+  type Ownable,
+  OwnershipKeys,
+  candidatesPrefix,
+  type Entry,
+  type Look,
+  type Registration,
+  withGrants,
+} from './ownership-keys.js';
+import { pause, type RecipeDeps } from './recipe.js';
+import { SemaphoreLine } from './semaphore-line.js';
 import { type StoredName, storedName } from './stored-name.js';
-import { watchUntil } from './watch-until.js';
+import { type UntilOptions, watchUntil } from './watch-until.js';
 
 export interface CandidatesOptions extends Ownable {
   readonly ttlMs: number;
+  /** How many owners there may be. */
+  readonly limit: number;
   /** Called once, when no more candidates may be added. */
   readonly onClosed: () => void;
 }
@@ -42,10 +56,13 @@ const OWNER_WATCH_DELAY_MS = 250;
 const RELEASE_MS = 250;
 /** How long the key of one who has left may block the line before the lease is given up, as a fraction of the ttl. */
 const REMOVAL_PART = 1 / 2;
+/** The pause between two searches for forgotten keys, unless a part of the ttl is shorter. */
+const SWEEP_MS_MAX = 1_000;
 
 export class Candidates {
   readonly #deps: RecipeDeps;
   readonly #options: CandidatesOptions;
+  readonly #isSemaphore: boolean;
   /** Aborts when the lease is lost or given up. */
   readonly #closed = new AbortController();
   /** Those whose keys are not written yet. */
@@ -60,9 +77,11 @@ export class Candidates {
   #joining: ReadonlySet<Candidate> = new Set();
   #ownable: (Ownable & StoredName) | undefined;
   #keys: OwnershipKeys | undefined = undefined;
-  /** It stands for the first in line, or for one that has left. */
+  /** It stands for the first in line, or for one that has left. With a limit above 1, it never moves. */
   #entry: Entry | undefined = undefined;
-  #owner: Candidate | undefined = undefined;
+  readonly #owners = new Set<Candidate>();
+  /** Only with a limit above 1, while the watch keeps it up to date. */
+  #semaphore: SemaphoreLine | undefined = undefined;
   /** Set while the last look of the first in line is still true. Aborting it ends the watch for that. */
   #watch: AbortController | undefined = undefined;
   /** The latest deadline of all candidates so far. */
@@ -78,10 +97,11 @@ export class Candidates {
   constructor(deps: RecipeDeps, options: CandidatesOptions) {
     this.#deps = deps;
     this.#options = options;
+    this.#isSemaphore = options.limit > 1;
   }
 
   get hasOwner(): boolean {
-    return this.#owner !== undefined;
+    return this.#owners.size > 0;
   }
 
   /** @param endMs when its calls should time out, or infinity */
@@ -94,7 +114,7 @@ export class Candidates {
 
   /** Lets the next answer of a server decide: the candidate is the owner, or is refused. */
   hurry(candidate: Candidate): void {
-    if (candidate === this.#owner || !(this.#arrived.has(candidate) || this.#line.has(candidate))) return;
+    if (this.#owners.has(candidate) || !(this.#arrived.has(candidate) || this.#line.has(candidate))) return;
     this.#late.add(candidate);
     this.#start();
   }
@@ -104,24 +124,22 @@ export class Candidates {
     if (candidate.removal !== undefined) return candidate.removal.promise;
     const removal = new Deferred<void>();
     candidate.removal = removal;
-    const wasOwner = candidate === this.#owner;
-    if (wasOwner) this.#owner = undefined;
-    if (candidate === this.#line.first) this.#stopWatching();
+    const wasOwner = this.#owners.delete(candidate);
+    if (candidate === this.#line.first && !this.#isSemaphore) this.#stopWatching();
     this.#late.delete(candidate);
     this.#arrived.delete(candidate);
     if (this.#line.delete(candidate) || this.#joining.has(candidate) || wasOwner) this.#left.add(candidate);
     else removal.resolve();
-    const reason = withoutStack(
-      () => new ClientError('CANCELLED', `this program has given up the ${this.#options.kind}`),
-    );
+    const message = `this program has given up the ${this.#options.kind}`;
+    const reason = withoutStack(() => new ClientError('CANCELLED', message));
     if (this.#closed.signal.aborted) {
-      if (wasOwner) this.#revoke({});
+      if (wasOwner) this.#endAfterClose(candidate);
     } else if (this.#arrived.size + this.#line.size > 0) {
       this.#start();
       if (this.#left.has(candidate)) this.#limitRemoval(removal.promise);
     } else {
       this.#close();
-      if (wasOwner) this.#release(reason);
+      if (wasOwner) void this.#release(reason);
       else this.#revoke(this.#patiently());
     }
     candidate.ownership.abort(reason);
@@ -142,7 +160,8 @@ export class Candidates {
       while (this.#hasWork()) {
         waiting = this.#arrived.toArray(STEP_KEYS_MAX);
         const keys = this.#keys ?? (await this.#grant());
-        if (this.#isHandOver()) await Promise.all([this.#join(keys), this.#advance(keys)]);
+        if (this.#isSemaphore) await this.#stepOfSemaphore(keys);
+        else if (this.#isHandOver()) await Promise.all([this.#join(keys), this.#advance(keys)]);
         else {
           await (this.#entry === undefined ? this.#joinFirst(keys) : this.#join(keys));
           await this.#deleteKeys(keys);
@@ -180,10 +199,15 @@ export class Candidates {
   #needsLook(): boolean {
     const { first } = this.#line;
     if (first === undefined) return false;
+    if (this.#isSemaphore) return this.#late.size > 0 || (this.#hasWaiter() && this.#watch === undefined);
     if (this.#late.size > 0 || this.#entry?.id !== first.registration?.id) return true;
-    return first === this.#owner
+    return this.#owners.has(first)
       ? this.#watch === undefined && this.#line.size > 1
       : this.#watch === undefined || this.#entry?.isNew === true;
+  }
+
+  #hasWaiter(): boolean {
+    return this.#line.size > this.#owners.size;
   }
 
   async #grant(): Promise<OwnershipKeys> {
@@ -226,7 +250,7 @@ export class Candidates {
     first.registration = look.own;
     if (!this.#arrived.delete(first)) return;
     this.#line.add(first);
-    this.#follow(keys, first, look);
+    if (!this.#isSemaphore || look.before === undefined) this.#follow(keys, first, look);
   }
 
   /** Later keys need no entry: the lease has one, for an earlier candidate. */
@@ -262,7 +286,7 @@ export class Candidates {
     const call = this.#call();
     const remove = async (candidate: Candidate): Promise<void> => {
       const { registration } = candidate;
-      if (registration !== undefined && registration.id === this.#entry?.id) return;
+      if (registration !== undefined && registration.id === this.#entry?.id && !this.#isSemaphore) return;
       if (registration !== undefined) await this.#deps.kv.delete(keys.keyOf(registration.id), call);
       this.#noteRemoved(candidate);
     };
@@ -289,6 +313,41 @@ export class Candidates {
     if (look !== undefined && first !== undefined && first === this.#line.first) this.#follow(keys, first, look);
   }
 
+  /** A step for a limit above 1. A waiter is refused only after a new read. */
+  async #stepOfSemaphore(keys: OwnershipKeys): Promise<void> {
+    if (this.#entry === undefined) await this.#joinFirst(keys);
+    await Promise.all([this.#entry && this.#join(keys), this.#deleteKeys(keys)]);
+    if (!this.#needsLook()) return this.#admit(keys);
+    const { prefix } = keys;
+    const list = this.#deps.kv.list({ prefix, ...this.#call() });
+    const line = new SemaphoreLine(prefix, await list.toArray(), await list.revision());
+    this.#closed.signal.throwIfAborted();
+    const isEnough: UntilOptions['isEnough'] = (events) => {
+      line.apply(events);
+      this.#admit(keys);
+      return false;
+    };
+    this.#stopWatching();
+    this.#watchKeys({ prefix, isEnough }, line.revision, 0);
+    this.#semaphore = line;
+    this.#admit(keys);
+    this.#refuseLate();
+  }
+
+  /** Makes owners of those whose turn has come in a semaphore. */
+  #admit(keys: OwnershipKeys): void {
+    const line = this.#semaphore;
+    if (line === undefined) return;
+    const holders = line.holders();
+    for (const candidate of this.#line.toArray(this.#options.limit)) {
+      const own = candidate.registration;
+      if (own === undefined || own.token > line.revision || !this.#line.has(candidate)) continue;
+      if (holders.has(keys.keyOf(own.id))) this.#makeOwner(keys, candidate, own);
+      else if (!line.limits.has(keys.keyOf(own.id))) this.#dismiss(candidate, { kind: 'lost' });
+    }
+    if (!this.#hasWaiter()) this.#stopWatching();
+  }
+
   /** Acts on what the first in line has seen. */
   #follow(keys: OwnershipKeys, first: Candidate, { own, before, revision }: Look): void {
     this.#stopWatching();
@@ -296,22 +355,31 @@ export class Candidates {
       this.#dismiss(first, { kind: 'lost' });
       return;
     }
-    const key = keys.keyOf(own.id);
-    if (before === undefined) {
-      const onGone = (): void => this.#dismiss(first, { kind: 'lost' });
-      if (first !== this.#owner) checkOwnKey(this.#deps, key, this.#options.ttlMs, first.ownership.signal, onGone);
-      this.#owner = first;
-      this.#endMs = Number.POSITIVE_INFINITY;
-      this.#late.delete(first);
-      first.outcome.resolve({ kind: 'owner', key, token: own.token });
-    }
-    if (before !== undefined) this.#watchKey(before, revision, 0);
-    else if (this.#line.size > 1) this.#watchKey(key, revision, OWNER_WATCH_DELAY_MS);
+    const isEnough: UntilOptions['isEnough'] = (events) => events.some(({ type }) => type === 'delete');
+    if (before === undefined) this.#makeOwner(keys, first, own);
+    if (before !== undefined) this.#watchKeys({ key: before, isEnough }, revision, 0);
+    else if (this.#hasWaiter()) this.#watchKeys({ key: keys.keyOf(own.id), isEnough }, revision, OWNER_WATCH_DELAY_MS);
+    this.#refuseLate();
+  }
+
+  /** Idempotent. */
+  #makeOwner(keys: OwnershipKeys, candidate: Candidate, { id, token }: Registration): void {
+    if (this.#owners.has(candidate)) return;
+    const key = keys.keyOf(id);
+    const onGone = (): void => this.#dismiss(candidate, { kind: 'lost' });
+    checkOwnKey(this.#deps, key, this.#options.ttlMs, candidate.ownership.signal, onGone);
+    this.#owners.add(candidate);
+    this.#endMs = Number.POSITIVE_INFINITY;
+    this.#late.delete(candidate);
+    candidate.outcome.resolve({ kind: 'owner', key, token });
+  }
+
+  #refuseLate(): void {
     for (const late of [...this.#late]) if (this.#line.has(late)) this.#dismiss(late, { kind: 'refused' });
   }
 
-  /** Looks again when the key is deleted. */
-  #watchKey(key: string, revision: number, delayMs: number): void {
+  /** Looks again when the watch ends. */
+  #watchKeys(watched: Pick<UntilOptions, 'key' | 'prefix' | 'isEnough'>, revision: number, delayMs: number): void {
     const watch = new AbortController();
     this.#watch = watch;
     const begin = async (): Promise<void> => {
@@ -320,9 +388,8 @@ export class Candidates {
       if (watch.signal.aborted) return;
       try {
         await watchUntil(this.#deps, {
-          key,
+          ...watched,
           fromRevision: revision + 1,
-          isEnough: (events) => events.some(({ type }) => type === 'delete'),
           endMs: Number.POSITIVE_INFINITY,
           signals: [watch.signal],
         });
@@ -330,7 +397,7 @@ export class Candidates {
         this.#fail(error, new Set());
       }
       if (this.#watch !== watch) return;
-      this.#watch = undefined;
+      this.#stopWatching();
       this.#start();
     };
     if (delayMs === 0) return void begin();
@@ -341,10 +408,11 @@ export class Candidates {
   #stopWatching(): void {
     this.#watch?.abort(null);
     this.#watch = undefined;
+    this.#semaphore = undefined;
   }
 
   #dismiss(candidate: Candidate, outcome: Outcome): void {
-    if (candidate === this.#owner) {
+    if (this.#owners.has(candidate)) {
       const message = `the key of the ${this.#options.kind} was deleted, so another program may have it`;
       candidate.ownership.abort(new ClientError('LEASE_NOT_FOUND', message));
     }
@@ -363,7 +431,7 @@ export class Candidates {
       for (const candidate of this.#close()) candidate.outcome.resolve({ kind: 'lost' });
       this.#settleLeft(reason);
     }
-    this.#owner?.ownership.abort(reason);
+    for (const owner of [...this.#owners]) owner.ownership.abort(reason);
   }
 
   /**
@@ -377,9 +445,30 @@ export class Candidates {
       candidate.outcome.resolve(isConcerned ? { kind: 'failed', error } : { kind: 'lost' });
     }
     // Without space, the entry cannot be moved, but revoking works.
-    const canRevoke = this.#owner === undefined && error instanceof ClientError && error.code === 'NO_SPACE';
+    const canRevoke = !this.hasOwner && error instanceof ClientError && error.code === 'NO_SPACE';
     if (!canRevoke) this.#settleLeft(error);
-    if (this.#owner === undefined) this.#revoke(this.#patiently());
+    if (!this.hasOwner) this.#revoke(this.#patiently());
+    else if (this.#isSemaphore && this.#keys !== undefined) void this.#sweep(this.#keys);
+  }
+
+  /** Deletes the keys of all but the owners, until the lease ends. A write that has failed can still land at any time. */
+  async #sweep(keys: OwnershipKeys): Promise<void> {
+    const { signal } = keys.lease;
+    const { upkeep, aborts } = this.#deps;
+    while (!signal.aborted) {
+      const needed = new Set([...this.#owners].map(({ registration }) => registration?.id));
+      // The next round tries again, and the lease notices an outage or a denial.
+      await keys.deleteAllBut((id) => needed.has(id), { signal }).catch(() => undefined);
+      await pause({ clock: upkeep, aborts }, Math.min(this.#options.ttlMs * REMOVAL_PART, SWEEP_MS_MAX), signal);
+    }
+  }
+
+  /** An owner has left after the lease was lost or given up. Other owners may still need it, or the time to stop. */
+  #endAfterClose(candidate: Candidate): void {
+    const [keys, id] = [this.#keys, candidate.registration?.id];
+    if (!this.hasOwner || keys === undefined || id === undefined) return this.#revoke({});
+    const deleted = keys.lease.signal.aborted ? Promise.resolve() : this.#deps.kv.delete(keys.keyOf(id));
+    void deleted.catch((error: unknown) => candidate.removal?.reject(error)).then(() => this.#noteRemoved(candidate));
   }
 
   /** Ends all calls. Returns those who were waiting, in order. */
@@ -390,35 +479,27 @@ export class Candidates {
     this.#stopWatching();
     this.#closed.abort(null);
     this.#options.onClosed();
-    return all.filter((candidate) => candidate !== this.#owner);
+    return all.filter((candidate) => !this.#owners.has(candidate));
   }
 
   /** Ends the lease of the last owner, or makes it a spare one if no other write can be on its way. */
-  #release(reason: ClientError): void {
-    const { spareLeases, upkeep, history } = this.#deps;
+  async #release(reason: ClientError): Promise<void> {
+    const { spareLeases, upkeep, aborts, history } = this.#deps;
     const [keys, entry, began] = [this.#keys, this.#entry, history()];
     const wasAlone = this.#added === 1 && keys !== undefined && entry?.isNew === true;
     if (!wasAlone || this.#isSharded || !spareLeases.wants(this.#options.ttlMs)) return this.#revoke({});
     const spare = Leases.pause(keys.lease, reason);
-    let isRevoked = false;
-    const revoke = (): void => {
-      timer.cancel();
-      if (!isRevoked) this.#revoke({});
-      isRevoked = true;
-    };
-    const timer = upkeep.schedule(RELEASE_MS, revoke);
-    const deleted = (): void => {
-      timer.cancel();
-      if (!isRevoked && history() === began) spareLeases.add(spare);
-      this.#settleLeft(undefined);
-    };
-    keys.deleteEntry(entry, {}).then(deleted, revoke);
+    const deleted = keys.deleteEntry(entry, {}).then(() => this.#settleLeft(undefined));
+    await pause({ clock: upkeep, aborts }, RELEASE_MS, deleted);
+    // The delete has failed or is slow. The caller gets the outcome of the revoke, unless the delete is done first.
+    if (this.#left.size > 0) this.#revoke({});
+    else if (history() === began) spareLeases.add(spare);
   }
 
   /** Under overload, a step can wait much longer than the ttl, while keep-alives pass. */
   #limitRemoval(removal: Promise<void>): void {
     const timer = this.#deps.upkeep.schedule(this.#options.ttlMs * REMOVAL_PART, () => {
-      if (this.#owner !== undefined || this.#closed.signal.aborted) return;
+      if (this.hasOwner || this.#closed.signal.aborted) return;
       for (const candidate of this.#close()) candidate.outcome.resolve({ kind: 'lost' });
       this.#revoke(this.#patiently());
     });

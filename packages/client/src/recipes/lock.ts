@@ -1,13 +1,19 @@
 /** Distributed locks. */
-import { Ownership, acquire, type OwnershipOptions } from './ownership.js';
+import { checkOptions } from '../base/call-options-check.js';
+import { Ownership, acquire, ownershipOptionNames, type OwnershipOptions } from './ownership.js';
 import { traced } from '../base/spans.js';
-import type { RecipeDeps } from './recipe.js';
+import { checkCount, type RecipeDeps, wallMs } from './recipe.js';
 
-/**
- * Options of `lock` and `withLock`.
- * @interface
- */
-export type LockOptions = OwnershipOptions;
+/** Options of `lock` and `withLock`. */
+export interface LockOptions extends OwnershipOptions {
+  /**
+   * How many callers may hold the lock at once, which makes it a semaphore. Default: 1. If callers give different limits,
+   * it never has more holders than the lowest limit among them. A `token` cannot fence several holders; use `guard`.
+   */
+  readonly limit?: number | undefined;
+}
+
+const optionNames: ReadonlySet<string> = new Set([...ownershipOptionNames, 'limit']);
 
 /** A lock that this program holds. */
 export class Lock extends Ownership {
@@ -18,8 +24,16 @@ export class Lock extends Ownership {
 }
 
 export async function lock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Lock> {
-  const wanted = { kind: 'lock', name, value: '' } as const;
-  return new Lock(wanted, await traced('lock', deps, () => acquire(deps, wanted, options)));
+  const held = await traced('lock', deps, async () => {
+    checkOptions(options, optionNames);
+    const { limit = 1, ttl, wait, signal } = options;
+    const askedAt = new Date(wallMs(deps)).toISOString();
+    // `lock-value.ts` of the protocol reads the fields in this order.
+    const { host, pid } = deps.process ?? {};
+    const value = JSON.stringify({ limit: checkCount('limit', limit), host, pid, askedAt });
+    return acquire(deps, { kind: 'lock', name, value, limit }, { ttl, wait, signal });
+  });
+  return new Lock({ kind: 'lock', name }, held);
 }
 
 export async function withLock<T>(

@@ -12,6 +12,9 @@
  * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. Stored data of early
  * versions can have candidates without an entry. Their IDs sort before {@link INDEXED}, and those keys are listed.
  *
+ * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Its entries are only read by plain locks, and
+ * stay `new`. When the key of such an entry is gone, a plain lock lists all keys.
+ *
  * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */
 import {
@@ -89,9 +92,10 @@ export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
 /** The keys of one lease's candidates. */
 export class OwnershipKeys {
   readonly lease: Lease;
+  /** Of the keys of all candidates. */
+  readonly prefix: string;
   readonly #kv: Keys;
   readonly #txn: Keys['txn'];
-  readonly #prefix: string;
   readonly #index: string;
   readonly #idPrefix: string;
   #ids = 0;
@@ -100,7 +104,7 @@ export class OwnershipKeys {
     this.lease = lease;
     this.#kv = kv;
     this.#txn = batchedTxn;
-    this.#prefix = candidatesPrefix(ownable);
+    this.prefix = candidatesPrefix(ownable);
     this.#idPrefix = candidateIdPrefix(lease.id);
     this.#index = indexPrefix(ownable.kind, ownable.name, ownable.tagEnd);
   }
@@ -111,7 +115,7 @@ export class OwnershipKeys {
   }
 
   keyOf(id: string): string {
-    return this.#prefix + id;
+    return this.prefix + id;
   }
 
   newEntry(id: string): Entry {
@@ -127,18 +131,25 @@ export class OwnershipKeys {
     await this.#txn().delete(key).delete(this.keyOf(id)).commit(call);
   }
 
+  /** Deletes the keys of this lease's candidates, except those that are still needed. */
+  async deleteAllBut(isNeeded: (id: string) => boolean, call: CallOptions): Promise<void> {
+    const rows = await this.#kv.list({ prefix: this.keyOf(this.#idPrefix), keysOnly: true, ...call }).toArray();
+    const ids = inLine(rows, this.prefix).map((row) => row.keyText().slice(this.prefix.length));
+    await Promise.all(ids.filter((id) => !isNeeded(id)).map((id) => this.#kv.delete(this.keyOf(id), call)));
+  }
+
   /** Writes a new entry and its candidate's key. All other candidates are before it, so any of them will do. */
   async enter({ key, id }: Entry, value: string, call: CallOptions): Promise<Look> {
     const { lease } = this;
     const { revision, succeeded, results } = await this.#txn()
-      .list({ prefix: this.#prefix, limit: SAMPLE_KEYS, keysOnly: true })
+      .list({ prefix: this.prefix, limit: SAMPLE_KEYS, keysOnly: true })
       .set(this.keyOf(id), value, { lease })
       .set(key, id, { lease })
       .commit(call);
     if (!succeeded) throw new Error(CANNOT_FAIL);
     const [sample] = results;
     const own = { id, token: revision };
-    const before = inLine(sample.rows, this.#prefix).at(-1)?.keyText();
+    const before = inLine(sample.rows, this.prefix).at(-1)?.keyText();
     // Locks with longer names can fill the sample.
     return before === undefined && sample.more ? this.look(own, {}, call) : { revision, own, before };
   }
@@ -149,7 +160,7 @@ export class OwnershipKeys {
     const { lease } = this;
     const placed = indexKey(this.#index, 'at');
     const fresh = { prefix: indexKey(this.#index, 'new') };
-    const unindexed = { start: this.#prefix, end: this.#prefix + INDEXED, keysOnly: true };
+    const unindexed = { start: this.prefix, end: this.prefix + INDEXED, keysOnly: true };
     const start = `${this.entryAt(own).key}\0`;
     const txn = this.#txn()
       .list({ start: key, end: `${key}\0`, keysOnly: true })
@@ -173,11 +184,11 @@ export class OwnershipKeys {
     let before =
       next.rows.find(isForeign)?.text() ??
       (await lastIn(fresh, fresh.prefix, { ...freshSample, rows: freshSample.rows.filter(isForeign) }));
-    if (before === undefined) before = await lastIn(unindexed, this.#prefix, unindexedSample);
+    if (before === undefined) before = await lastIn(unindexed, this.prefix, unindexedSample);
     else if ((await this.#kv.get(this.keyOf(before), read)) === undefined) {
       // Somebody has deleted that key to break the lock. Its entry hides the others of its lease.
-      const all = { prefix: this.#prefix, keysOnly: true };
-      before = await lastIn(all, this.#prefix);
+      const all = { prefix: this.prefix, keysOnly: true };
+      before = await lastIn(all, this.prefix);
     }
     return { revision, own, before: before === undefined ? undefined : this.keyOf(before) };
   }

@@ -1,5 +1,5 @@
 /**
- * Exclusive ownership of a name, for locks and elections: one caller's wait, and what it gets. Candidates become the
+ * Ownership of a name, for locks and elections: one caller's wait, and what it gets. Candidates become the
  * owner in order of arrival. `ownership-keys.ts` describes their keys, and `candidates.ts` makes the calls.
  */
 import { checkOptions } from '../base/call-options-check.js';
@@ -27,7 +27,7 @@ export interface OwnershipOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const optionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
+export const ownershipOptionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
 const TTL_DEFAULT = '10s';
 const TTL_MS_MIN = 100;
 /** How long after `wait` the servers may take to say whether the lock is free. With `wait: 0`, that is all they get. */
@@ -42,12 +42,14 @@ const PAUSE_MS = 100;
 const lostCodes: ReadonlySet<string> = new Set(['HISTORY_CHANGED', 'LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'COMPACTED']);
 export const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE', 'STOPPED', 'TOO_MANY_REQUESTS']);
 
-/** For each client, its candidates by prefix and ttl. */
-const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<number, Candidates>>>();
+/** For each client, its candidates by prefix, and then by ttl and limit. */
+const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<string, Candidates>>>();
 
 /** The lock or election to acquire, and the value that others can read about the owner. */
 export interface Wanted extends Ownable {
   readonly value: string;
+  /** How many owners there may be. Default: 1. The value must name it, too. */
+  readonly limit?: number;
   /** Wait out an outage even before the first answer of a server. */
   readonly isPatient?: boolean;
 }
@@ -67,7 +69,7 @@ export class Ownership {
   readonly name: string;
   /**
    * A fencing token, higher than that of every earlier owner. Pass it to external storage, which can then block earlier
-   * owners by rejecting any token lower than the highest it has seen.
+   * owners by rejecting any token lower than the highest it has seen. That does not work for a lock with a `limit` above 1.
    */
   readonly token: number;
   readonly #kind: Ownable['kind'];
@@ -120,7 +122,7 @@ export class Ownership {
 /** Waits until this program is the owner. */
 export async function acquire(deps: RecipeDeps, wanted: Wanted, options: OwnershipOptions): Promise<Held> {
   const prefix = candidatesPrefix(wanted);
-  checkOptions(options, optionNames);
+  checkOptions(options, ownershipOptionNames);
   const { ttl = TTL_DEFAULT, wait, signal } = options;
   const ttlMs = durationMs('ttl', ttl, TTL_MS_MIN);
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : deps.clock.nowMs() + durationMs('wait', wait, 0);
@@ -140,7 +142,7 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
     }
     isPatient ||= candidate.registration !== undefined;
     if (outcome.kind === 'lost') continue;
-    const error = outcome.kind === 'failed' ? outcome.error : refusal(deps, prefix, what);
+    const error = outcome.kind === 'failed' ? outcome.error : refusal(deps, wanted, prefix, what);
     const code = error instanceof ClientError ? error.code : '';
     const hasTime = deps.clock.nowMs() + PAUSE_MS < endMs + ANSWER_MS;
     const isAgain = hasTime && (lostCodes.has(code) || (isPatient && outageCodes.has(code)));
@@ -150,19 +152,21 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
   }
 }
 
-function candidatesFor(deps: RecipeDeps, { kind, name }: Ownable, prefix: string, ttlMs: number): Candidates {
-  const byPrefix = allCandidates.get(deps) ?? new Map<string, Map<number, Candidates>>();
-  const byTtl = byPrefix.get(prefix) ?? new Map<number, Candidates>();
+function candidatesFor(deps: RecipeDeps, { kind, name, limit = 1 }: Wanted, prefix: string, ttlMs: number): Candidates {
+  const byPrefix = allCandidates.get(deps) ?? new Map<string, Map<string, Candidates>>();
+  const byOptions = byPrefix.get(prefix) ?? new Map<string, Candidates>();
+  const options = `${ttlMs} ${limit}`;
   const onClosed = (): void => {
-    byTtl.delete(ttlMs);
-    if (byTtl.size === 0) byPrefix.delete(prefix);
+    byOptions.delete(options);
+    if (byOptions.size === 0) byPrefix.delete(prefix);
   };
-  const candidates = byTtl.get(ttlMs) ?? new Candidates(deps, { kind, name, ttlMs, onClosed });
-  allCandidates.set(deps, byPrefix.set(prefix, byTtl.set(ttlMs, candidates)));
+  const candidates = byOptions.get(options) ?? new Candidates(deps, { kind, name, ttlMs, limit, onClosed });
+  allCandidates.set(deps, byPrefix.set(prefix, byOptions.set(options, candidates)));
   return candidates;
 }
 
-function refusal(deps: RecipeDeps, prefix: string, what: string): ClientError {
+function refusal(deps: RecipeDeps, { limit = 1 }: Wanted, prefix: string, what: string): ClientError {
+  if (limit > 1) return new ClientError('CONDITION_FAILED', `${what} is held by as many callers as their limits allow`);
   const isOwn = [...(allCandidates.get(deps)?.get(prefix)?.values() ?? [])].some(({ hasOwner }) => hasOwner);
   return new ClientError('CONDITION_FAILED', `${what} is held by ${isOwn ? 'this' : 'another'} program`);
 }

@@ -12,19 +12,14 @@ import type { VerbDeps } from '../kv/verb-deps.js';
 import type { History } from '../servers/history.js';
 import type { Keys } from './keys.js';
 
-export interface RecipeDeps {
+export interface RecipeDeps extends LockDeps {
   readonly kv: Keys;
-  /** As `kv.txn`, but it shares a message with other writes. */
-  readonly batchedTxn: Keys['txn'];
   /** Counts the keys with a prefix, except those with a further slash: they belong to a recipe with a longer name. */
   readonly countShallow: (
     options: CallOptions & { readonly prefix: string; readonly revision: number },
   ) => Promise<number>;
   /** A lease that a full node still grants. */
   readonly leaseForJobs: Keys['lease'];
-  readonly spareLeases: SpareLeases;
-  /** Keeps a spare lease alive, until `kv` is closed. */
-  readonly resumeLease: (spare: SpareLease) => Lease;
   readonly avoidsClaims?: ClientDeps['avoidsClaims'];
   /** Resolves when the range has an unclaimed key, when the client is in another history, or when the signal aborts. */
   readonly waitUnclaimed: (range: ClaimRange, signal: AbortSignal) => Promise<void>;
@@ -51,6 +46,15 @@ export interface RecipeDeps {
   readonly owner: object;
   /** Only for a result of `prefix()` or `keyspace()`, which a program may make anew for each request. */
   readonly view?: View | undefined;
+}
+
+/** What only locks and elections need. */
+export interface LockDeps extends Pick<ClientDeps, 'process'> {
+  /** As `kv.txn`, but it shares a message with other writes. */
+  readonly batchedTxn: Keys['txn'];
+  readonly spareLeases: SpareLeases;
+  /** Keeps a spare lease alive, until `kv` is closed. */
+  readonly resumeLease: (spare: SpareLease) => Lease;
 }
 
 interface View {

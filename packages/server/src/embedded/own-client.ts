@@ -2,6 +2,7 @@
  * Connects a client to a node in the same process: the node's gRPC methods, called without a connection. So a program
  * gets the same results, errors and retries with an embedded node as with a remote one.
  */
+import { hostname } from 'node:os';
 import type { AttemptOptions, Channel, ClientDeps, ClientOptions } from '@kvorum/client';
 import type { KeyPage } from '@kvorum/client/internal/base/deps.js';
 import {
@@ -65,6 +66,7 @@ export function ownClientDeps({ execute, gate, info, env }: OwnNode): ClientDeps
     clock: clientClock(clock),
     random: { next: () => random.float() },
     connections: { open: () => new OwnChannel(served, methods) },
+    process: { host: hostname(), pid: process.pid },
     historyIdOf: (keyspace) => info.historyId(keyspace),
   };
 }

@@ -5,7 +5,7 @@
  * `queues/{mail}/` puts all keys of the queue into one slot.
  */
 import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
-import { type RecipeDeps, refuseCache } from '../recipe.js';
+import { type LockDeps, type RecipeDeps, refuseCache } from '../recipe.js';
 import { storedName } from '../stored-name.js';
 import type { Deadline } from './deadline.js';
 
@@ -13,16 +13,7 @@ import type { Deadline } from './deadline.js';
 export interface ProducerDeps
   extends Omit<
     RecipeDeps,
-    | 'kv'
-    | 'batchedTxn'
-    | 'leaseForJobs'
-    | 'spareLeases'
-    | 'resumeLease'
-    | 'waitUnclaimed'
-    | 'strictJson'
-    | 'upkeep'
-    | 'historyEnded'
-    | 'owner'
+    'kv' | 'leaseForJobs' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded' | 'owner' | keyof LockDeps
   > {
   readonly kv: Pick<RecipeDeps['kv'], 'get' | 'getMany' | 'list' | 'count' | 'set' | 'txn'>;
 }
