@@ -46,3 +46,12 @@ test('recipes: accepts a correct history, and finds each broken guarantee', () =
   const late = { holdings: [{ ...first, workMs: [1_550] }, next] };
   assert.deepEqual([said(late).length, said(late, true, 1.5).length], [1, 0]);
 });
+
+test('recipes: a semaphore has no more holders than the lowest limit among them', () => {
+  const together = (...limits: number[]): string[] =>
+    said({ holdings: limits.map((limit, at) => ({ ...first, name: 's', token: at, limit, writes: [] })) });
+  assert.deepEqual([together(2, 2), together(3, 5, 3)], [[], []]);
+  assert.deepEqual(together(2, 2, 2), ['a with s 0, a with s 1, a with s 2 held it at once, despite the limit 2']);
+  assert.deepEqual(together(1, 3), ['a with s 0, a with s 1 held it at once, despite the limit 1']);
+  assert.deepEqual(said({ holdings: [first, next].map((holding) => ({ ...holding, limit: 1 })) }), []);
+});

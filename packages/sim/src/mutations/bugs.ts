@@ -364,6 +364,26 @@ export const bugs = {
       },
     ],
   },
+  semaphoreAdmitsOneMore: {
+    story: 'client: a semaphore admits one more than its limit',
+    changes: [
+      {
+        file: 'protocol/src/lock-value.ts',
+        find: 'holders.length >= lowest',
+        replace: 'holders.length >= lowest + (planted ? 1 : 0)',
+      },
+    ],
+  },
+  lowerLimitIgnored: {
+    story: 'client: a caller of a semaphore counts only its own limit',
+    changes: [
+      {
+        file: 'protocol/src/lock-value.ts',
+        find: 'Math.min(lowest, limitOf(candidate))',
+        replace: 'planted ? limitOf(candidate) : Math.min(lowest, limitOf(candidate))',
+      },
+    ],
+  },
   guardOutsideTransaction: {
     story: 'client: the lock is checked before the transaction, not in it',
     changes: [

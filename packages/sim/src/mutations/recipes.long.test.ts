@@ -29,6 +29,8 @@ const planted: readonly Planted[] = [
     first: 1,
     message: /recipes: .* has the token of/,
   },
+  { mutation: 'semaphoreAdmitsOneMore', first: 1, message: /recipes: .* held it at once, despite the limit/ },
+  { mutation: 'lowerLimitIgnored', first: 1, message: /recipes: .* held it at once, despite the limit/ },
   {
     mutation: 'guardOutsideTransaction',
     first: 1,

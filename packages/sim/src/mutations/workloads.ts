@@ -184,6 +184,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   foreignSessionUsed: guarded,
   nestedLeaseUnchecked: guarded,
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
+  semaphoreAdmitsOneMore: locking,
+  lowerLimitIgnored: locking,
   markNotChecked: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 500 },
   lateWorkerEndsJob: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 3000 },
   retriedJobDeleted: { ...locking, faults: ['clientPause'], faultEveryMs: 500, faultsMs: 10_000 },
@@ -237,7 +239,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   guardOutsideTransaction: {
     ...locking,
     // A holder must pause between the check and the write, for longer than its ttl, while another program runs.
-    ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000 },
+    // With this latency jobs are slow, so longer faults would leave more of them than the run can finish.
+    ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000, faultsMs: 10_000 },
     ...{ latencyMs: 40, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
   },
   // A request must be late while its client learns of a split, and no write in between may acknowledge it.

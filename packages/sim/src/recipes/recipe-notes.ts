@@ -6,6 +6,8 @@ export interface Holding {
   readonly program: string;
   readonly token: number;
   readonly ttlMs: number;
+  /** Only of a semaphore: the limit that this holder gave. */
+  readonly limit?: number | undefined;
   /** When the program learned that it was the holder. */
   readonly fromMs: number;
   /** Times at which the program worked while its signal was not aborted. */

@@ -1,5 +1,5 @@
 /**
- * A program that uses locks, elections and queues with the real client, and sometimes dies while it holds a lock,
+ * A program that uses locks, semaphores, elections and queues with the real client, and sometimes dies while it holds a lock,
  * leadership or job.
  */
 import { type Client, ClientError, type Job, type Kv, type Leadership, type Lock, type Queue } from '@kvorum/client';
@@ -94,26 +94,30 @@ export class RecipeProgram {
     }
   }
 
-  /** Callers with the same ttl share a lease. */
+  /** Callers with the same ttl and limit share a lease. */
   async #contend(): Promise<void> {
     const { random } = this.#deps.host;
-    const kind = chance(random, 0.7) ? 'lock' : 'election';
+    const kind = pick(random, ['lock', 'lock', 'semaphore', 'election'] as const);
     const ttl = integerIn(random, 300, 2_000);
-    const callers = Array.from({ length: pick(random, [1, 1, 2, 3]) }, () => this.#hold(kind, ttl));
+    const callers = Array.from({ length: pick(random, kind === 'semaphore' ? [1, 3, 5] : [1, 1, 2, 3]) }, () =>
+      this.#hold(kind, ttl),
+    );
     await Promise.all(callers.map((held) => held.catch((error: unknown) => this.#failed(error))));
   }
 
-  async #hold(kind: 'lock' | 'election', ttl: number): Promise<void> {
+  async #hold(kind: 'lock' | 'semaphore' | 'election', ttl: number): Promise<void> {
     const { host, notes, queue, log } = this.#deps;
     const { random } = host;
     const options = { ttl, wait: integerIn(random, 0, 3_000) };
     notes.calls += 2;
-    const held = await (kind === 'lock'
-      ? this.#keyspace.lock('one', options)
-      : this.#keyspace.elect('one', host.name, options));
+    const limit = kind === 'semaphore' ? pick(random, [1, 2, 2, 3, 3, 3]) : undefined;
+    // In a sharded keyspace, both locks have the tag `one`.
+    const held = await (kind === 'election'
+      ? this.#keyspace.elect('one', host.name, options)
+      : this.#keyspace.lock(kind === 'lock' ? 'one' : '{one}-semaphore', { ...options, limit }));
     log(`has ${kind} ${held.token}`);
     const { token } = held;
-    const from = { name: kind, program: host.name, token, ttlMs: options.ttl, fromMs: queue.nowMs };
+    const from = { name: kind, program: host.name, token, ttlMs: options.ttl, limit, fromMs: queue.nowMs };
     const holding = { ...from, workMs: [], writes: [] };
     notes.holdings.push(holding);
     for (let left = integerIn(random, 1, 8); left > 0 && !held.signal.aborted; left -= 1) {
