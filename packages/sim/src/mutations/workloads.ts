@@ -239,8 +239,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   guardOutsideTransaction: {
     ...locking,
     // A holder must pause between the check and the write, for longer than its ttl, while another program runs.
-    // With this latency jobs are slow, so longer faults would leave more of them than the run can finish.
-    ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000, faultsMs: 10_000 },
+    // With this latency, workers that choose their own jobs collide too often to finish them all.
+    ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000, claimingPrograms: 6 },
     ...{ latencyMs: 40, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
   },
   // A request must be late while its client learns of a split, and no write in between may acknowledge it.
