@@ -48,6 +48,7 @@ const ROWS = {
     'REPLACE_WAITING_BYTES_MAX',
   ],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
+  'lists that a node keeps open between two pages': ['server/src/api/grpc/open-lists.ts', 'OPEN_LISTS_MAX'],
   'gRPC calls on one connection, watches included': ['server/src/api/grpc/limits.ts', 'concurrentStreamsMax'],
   'gRPC calls on one connection cancelled before any answer': ['server/src/api/grpc/limits.ts', 'resetBurstMax'],
   "watches for etcd's locks and elections on one connection": [

@@ -11,7 +11,6 @@ import type { ResolvedClientOptions } from './base/options.js';
 import { Dispatcher, type DispatcherOptions } from './calls/dispatcher.js';
 import { type CallOptions, timeoutOf } from './kv/call-options.js';
 import type { Leases } from './kv/leases.js';
-import { OpenLists } from './kv/open-lists.js';
 import { KeyedMutex } from './kv/keyed-mutex.js';
 import { SpareLeases } from './kv/spare-leases.js';
 import type { VerbDeps } from './kv/verb-deps.js';
@@ -39,7 +38,6 @@ export class KeyspaceParts {
   readonly servers: Servers;
   readonly resolver: Resolver;
   readonly dispatcher: Dispatcher;
-  readonly openLists: OpenLists;
   readonly watches: Watches;
   readonly updateMutex: KeyedMutex;
   readonly spareLeases: SpareLeases;
@@ -67,7 +65,6 @@ export class KeyspaceParts {
     this.servers = servers;
     this.resolver = resolver;
     this.dispatcher = dispatcher;
-    this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
     this.watches = new Watches(upkeep, servers, dispatcher.startingWatches, options);
     this.updateMutex = new KeyedMutex(deps.clock);
     this.spareLeases = new SpareLeases(upkeep.clock);

@@ -41,7 +41,7 @@ test('the result of prefix() returns the same, and none of its requests reaches 
   assert.deepEqual(escapes, []);
   await client.list({ start: 'app/' }).toArray();
   await client.txn().get('app/a').else().delete('a').commit();
-  assert.deepEqual(escapes, ['/kvorum.v1.KV/List {"start":"app/"}', '/kvorum.v1.KV/Txn {"key":"a"}']);
+  assert.deepEqual(escapes, ['/kvorum.v1.KV/ListPage {"start":"app/"}', '/kvorum.v1.KV/Txn {"key":"a"}']);
 });
 
 test('so does the result of prefix() on an embedded node', async (t) => {
@@ -80,8 +80,10 @@ test('the result of keyspace() returns the same, and each of its requests names 
   assert.deepEqual(wrong, []);
   // Only a worker that finds no job calls this.
   unused.delete(kvMethods.waitUnclaimed.path);
-  // The first two are for sharded keyspaces.
-  const neverCalled = [kvMethods.streamBatch, kvMethods.getShards, kvMethods.getLease].map(({ path }) => path);
+  // The first two are for sharded keyspaces, and the last is for other clients.
+  const neverCalled = [kvMethods.streamBatch, kvMethods.getShards, kvMethods.getLease, kvMethods.list].map(
+    ({ path }) => path,
+  );
   assert.deepEqual(unused, new Set(neverCalled), 'the steps reach every method that the client uses');
   assert.equal((await node.kv.count({})).revision, 1, 'nothing was written to `default`');
 });

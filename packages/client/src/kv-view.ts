@@ -272,14 +272,10 @@ export class KvView extends KeyCalls implements Kv {
 
   #listDeps(): ListDeps {
     this.#parts.use();
-    const { client, servers, openLists, dispatcher } = this.#parts;
-    const { deps, aborts, options } = client;
-    const { timeoutMs, attemptTimeoutMs, extendsAttempts } = options;
-    const times = { timeoutMs, attemptTimeoutMs, extendsAttempts };
-    const { keyspace } = servers;
-    const { spans, prefix, closer, isOrdered } = this.#verbs;
-    const order = isOrdered ? dispatcher.order : undefined;
-    return { deps, servers, openLists, order, aborts, ...times, keyspace, spans, prefix, closer };
+    const { client, servers, dispatcher } = this.#parts;
+    const verbs = this.#verbs;
+    const order = verbs.isOrdered ? dispatcher.order : undefined;
+    return { deps: client.deps, aborts: client.aborts, servers, order, verbs };
   }
 }
 

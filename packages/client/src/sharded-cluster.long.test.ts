@@ -7,16 +7,18 @@ test('merged lists and watches continue after lost connections without a gap or 
   const { tap, count, connect } = await setUp(t, 3, { shards: 4, replicas: 1 });
   const kv = connect().keyspace('app');
   const keys = keysOf(60);
-  await kv.setMany(keys.map((key) => [key, 'old'] as const));
-  let messages = 0;
+  // They need several pages.
+  const old = 'old'.repeat(5_000);
+  await kv.setMany(keys.map((key) => [key, old] as const));
+  let [pages, messages] = [0, 0];
   tap.isLost = (method) =>
-    method === 'List' ? (messages += 1) % 17 === 0 : method === 'Watch' && (messages += 1) % 4 === 0;
+    method === 'ListPage' ? (pages += 1) % 2 === 0 : method === 'Watch' && (messages += 1) % 4 === 0;
   const list = kv.list({ prefix: 'k' });
   const cursor = await list.cursor();
   await kv.setMany(keys.map((key) => [key, 'new'] as const));
   assert.deepEqual(
-    (await list.toArray()).map(String),
-    keys.map((key) => `${key}=old`),
+    (await list.toArray()).map((row) => `${row.keyText()}=${row.text()}`),
+    keys.map((key) => `${key}=${old}`),
   );
   assert.deepEqual(
     (await kv.list({ reverse: true, limit: 40 }).toArray()).map((row) => row.keyText()),
@@ -44,5 +46,5 @@ test('merged lists and watches continue after lost connections without a gap or 
     [...seen.values()],
     keys.map(() => ['put', 'delete']),
   );
-  assert.ok(count('List') > 3 && count('Watch') > 3, 'connections were lost');
+  assert.ok(count('ListPage') > 3 && count('Watch') > 3, 'connections were lost');
 });

@@ -63,7 +63,7 @@ for (const [name, workMs, attempts, probeMs = 0] of [
     line.workMsOf = (method, request) => {
       const isProbe = method === 'count' && kvMethods.count.request.decode(request).end.length > 0;
       if (isProbe) return probeMs;
-      if (!name.startsWith(method)) return 0;
+      if (!name.startsWith(method.replace('listPage', 'list'))) return 0;
       begun += 1;
       return workMs;
     };

@@ -136,7 +136,7 @@ function keyValueOf(row: Row, revision: number): KeyValue {
   const key = bytesOf(binaryOf(row));
   const bytes = valueBase64 === undefined ? new TextEncoder().encode(value ?? preview) : bytesOf(atob(valueBase64));
   const expiresAtMs = expiresAt === undefined ? 0 : Date.parse(expiresAt);
-  return listedRow(key, { key, value: bytes, modRevision, createRevision, version, expiresAtMs }, revision);
+  return listedRow(key, { value: bytes, modRevision, createRevision, version, expiresAtMs }, revision);
 }
 
 function textOf(key: Bytes): string {

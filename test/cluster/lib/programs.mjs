@@ -99,10 +99,14 @@ const ACTIVITIES = {
   },
 };
 
+/** These use lists, which need nodes of this version. */
+const LISTING = ['lists', 'locks', 'settings', 'jobs'];
+
 export class Programs {
   /** Finished rounds, by program and activity. */
   #rounds = new Map();
   #loops = [];
+  #later = [];
   #isOver = false;
   #problems;
   #pauseMs;
@@ -112,15 +116,27 @@ export class Programs {
     this.#problems = problems;
   }
 
-  /** `clients`: by the name of the program. `pauseMs` is between two rounds, and `ttl` that of leases and locks. */
-  static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s' } = {}) {
+  /**
+   * `clients`: by the name of the program. `pauseMs` is between two rounds, and `ttl` that of leases and locks. The
+   * program with the name `listsLater` begins its activities with lists only at `afterUpgrade`.
+   */
+  static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s', listsLater } = {}) {
     const programs = new Programs(problems, pauseMs);
     const shared = {};
     for (const [name, client] of Object.entries(clients)) {
-      for (const [activity, setUp] of Object.entries(ACTIVITIES))
-        programs.#loops.push(programs.#repeat(`${activity} of ${name}`, await setUp({ client, name, shared, ttl })));
+      for (const [activity, setUp] of Object.entries(ACTIVITIES)) {
+        const begin = async () => {
+          programs.#loops.push(programs.#repeat(`${activity} of ${name}`, await setUp({ client, name, shared, ttl })));
+        };
+        if (name === listsLater && LISTING.includes(activity)) programs.#later.push(begin);
+        else await begin();
+      }
     }
     return programs;
+  }
+
+  async afterUpgrade() {
+    for (const begin of this.#later.splice(0)) await begin();
   }
 
   /** Resolves when every activity of every program has finished this many more rounds. */

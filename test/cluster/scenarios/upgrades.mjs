@@ -81,10 +81,13 @@ async function requireRefusedStart(lab, node) {
 async function startPrograms(lab, old) {
   await kvorum(['keyspace', 'create', KEYSPACE, '--shards', '2'], { endpoint: lab.anyAddress() });
   const keyspaceOf = async (version) => (await lab.client(version)).keyspace(KEYSPACE);
-  return Programs.start({ old: await keyspaceOf(old), current: await keyspaceOf() }, lab.problems);
+  return Programs.start({ old: await keyspaceOf(old), current: await keyspaceOf() }, lab.problems, {
+    listsLater: 'current',
+  });
 }
 
 async function finishUpgrade(lab, programs) {
+  await programs.afterUpgrade();
   await requireNewestLevel(lab);
   await programs.more(ROUNDS);
   const rounds = await programs.finish();

@@ -22,6 +22,8 @@ const VISIT_MS = 15_000;
 const TIMED_OUT = 'timed out';
 
 export const kindsOfWork = [ledgerWrites, expiringKeys, firstPages, lockTurns, jobs, closingClients, killedClients];
+/** In these, a client of this version lists keys, which needs upgraded nodes. */
+export const workWithLists = [firstPages, lockTurns, jobs, killedClients];
 
 async function ledgerWrites(parts) {
   const { ledgers } = parts;

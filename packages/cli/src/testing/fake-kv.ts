@@ -1,18 +1,9 @@
 /** A gRPC node that fails on request. It reports itself as the leader and only node. */
 import type { TestContext } from 'node:test';
-import {
-  createRealClock,
-  createRuntime,
-  GrpcError,
-  GrpcListener,
-  GrpcServer,
-  type Method,
-  serverStream,
-  unary,
-} from '@kvorum/grpc';
-import { grpcStatus, type KvorumError } from '@kvorum/protocol';
+import { createRealClock, createRuntime, GrpcError, GrpcListener, GrpcServer, type Method, unary } from '@kvorum/grpc';
+import { grpcStatus, type Init, type KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
+import { encodeRows, type ListPageResponse, type ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
 
 /** How it answers: with an error, not at all, or by closing the connection. */
@@ -31,7 +22,7 @@ export interface FakeKv {
 export async function startFakeKv(context: TestContext, answers: FakeKv): Promise<string> {
   const runtime = createRuntime(createRealClock());
   const advertised = { address: '' };
-  const { get, set, list, watch, getServers } = kvMethods;
+  const { get, set, listPage, watch, getServers } = kvMethods;
   const services = new Map<string, Method>([
     [
       getServers.path,
@@ -43,7 +34,7 @@ export async function startFakeKv(context: TestContext, answers: FakeKv): Promis
     [get.path, unary(get.request, get.response, () => fail(answers.get))],
     [set.path, unary(set.request, set.response, () => fail(answers.set))],
     [watch.path, unary(watch.request, watch.response, () => fail(answers.watch))],
-    [list.path, serverStream(list.request, list.response, () => rows(answers))],
+    [listPage.path, unary(listPage.request, listPage.response, (request) => pageOf(answers, request))],
   ]);
   const server = new GrpcServer({ runtime, services });
   const listener = new GrpcListener({ runtime, server }, { port: 0, host: '127.0.0.1' });
@@ -65,10 +56,12 @@ export async function startFakeKv(context: TestContext, answers: FakeKv): Promis
   }
 }
 
-async function* rows({ rows: keys = [], list }: FakeKv): AsyncGenerator<GetResponse> {
-  const { response } = kvMethods.list;
-  for (const key of keys) yield response.decode(response.encode({ key: Buffer.from(key), revision: 5 }));
-  if (list !== undefined) throw statusOf(list);
+/** The error comes in place of the second page. */
+function pageOf({ rows: keys = [], list }: FakeKv, { pageToken }: Init<ListRequest>): ListPageResponse {
+  if (list !== undefined && (pageToken !== 0 || keys.length === 0)) throw statusOf(list);
+  const rows = encodeRows({ rows: keys.map((key) => ({ key: Buffer.from(key) })) });
+  const nextKey = Buffer.from(list === undefined ? '' : `${keys.at(-1)}\0`);
+  return { rows, count: keys.length, revision: 5, cursor: '', nextKey, pageToken: list === undefined ? 0 : 1 };
 }
 
 function statusOf(error: KvorumError): GrpcError {

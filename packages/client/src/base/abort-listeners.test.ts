@@ -22,19 +22,18 @@ test('listeners on one signal share it, are each called once, and are removed', 
   assert.deepEqual(notified, [1, 2, 3]);
 });
 
-test('many calls and lists add only one listener each to a signal, and end when it aborts', async () => {
+test('many calls and lists add only one listener to a signal, and end when it aborts', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
   const client = createClient(['a:1'], {}, cluster.deps);
   await clock.until(client.set('k', 'v'));
-  cluster.rowsBeforeFate = 0;
   cluster.fate = () => 'silent';
   const controller = new AbortController();
   const { signal } = controller;
   const calls = Array.from({ length: 20 }, () => failure(client.get('k', { signal })));
   const lists = Array.from({ length: 20 }, () => failure(client.list({ signal }).next()));
   await clock.advance(1);
-  assert.equal(getEventListeners(signal, 'abort').length, 2);
+  assert.equal(getEventListeners(signal, 'abort').length, 1);
   controller.abort('enough');
   for (const { code, cause } of await clock.until(Promise.all([...calls, ...lists]))) {
     assert.deepEqual([code, cause], ['CANCELLED', 'enough']);

@@ -7,7 +7,7 @@
  *
  * - The request or answer is still on the way (`extraMs`; see `late-call.ts` of gRPC).
  * - The server has answered that an earlier attempt was too short. Each such answer doubles the limit.
- * - The server of a list or count answers other reads (`stall-timer.ts`).
+ * - The server of a list or count answers other reads (`calls/probes.ts`).
  */
 import type { AttemptOptions } from './deps.js';
 
@@ -25,7 +25,7 @@ const ATTEMPT_PART_MIN = 0.5;
 /** Servers work no longer on one request. */
 const ATTEMPT_MS_MAX = 60_000;
 
-interface AttemptLimit {
+export interface AttemptLimit {
   readonly attemptTimeoutMs: number;
   readonly extendsAttempts?: boolean | undefined;
 }

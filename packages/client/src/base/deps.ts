@@ -3,8 +3,6 @@
  * simulator passes its own. Types only.
  */
 
-import type { GetResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
-
 /** A timer. `cancel` is idempotent, and has no effect after the timer has run. */
 export interface Scheduled {
   /** Stops the timer, unless it has run. */
@@ -49,8 +47,6 @@ export interface AttemptOptions {
   readonly sendsAtOnce?: boolean | undefined;
   /** For a watch: how many shards it may follow. Default: 1. */
   readonly shards?: number | undefined;
-  /** For streams: called with the response headers, whose names are in lower case. */
-  readonly onHeaders?: ((headers: { get(name: string): string | undefined }) => void) | undefined;
 }
 
 /**
@@ -71,14 +67,6 @@ export interface ChannelError {
   readonly delivery: 'not_sent' | 'unknown' | 'answered';
 }
 
-/** One page of a list, with the revision of the whole list. The caller owns the bytes. */
-export interface KeyPage {
-  readonly revision: number;
-  readonly rows: readonly (Omit<GetResponse, 'more' | 'revision' | 'ttlMs' | keyof Lifetime> & Partial<Lifetime>)[];
-}
-
-type Lifetime = Pick<GetResponse, 'expiresAtMs' | 'hasLease'>;
-
 /**
  * A connection to one server. It connects on the first call and reconnects when needed. Calls made while it is
  * connecting wait for that one attempt.
@@ -91,8 +79,6 @@ export interface Channel {
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array>;
   /** One request, many responses. Leaving the loop, or aborting the signal, ends the call. */
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array>;
-  /** A faster `stream` for List, with the same headers: it yields decoded pages. The first page may be empty. */
-  list?(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage>;
   /** From now on several keyspaces use this channel, so calls that stall must not keep others waiting. Optional. */
   share?(): void;
   /** Set while it waits for the DNS lookup of its address: the words for a timeout. Optional. */

@@ -1,8 +1,6 @@
 /** A key as it was read. */
-import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import { copyOf, toText } from './bytes.js';
-import type { KeyPage } from './deps.js';
 import { ClientError } from './errors.js';
 import {
   inspectAsJson,
@@ -36,7 +34,7 @@ export type MetaFields = KeyMeta & { readonly ttlMs?: number };
 export class KeyValue implements KeyMeta {
   /** The key as bytes. */
   readonly key: Uint8Array;
-  /** Empty if the key was listed with `keysOnly`. */
+  /** Empty if the key was listed with `keysOnly`. In a list, it is a view of its page: copy it to keep it for long. */
   readonly value: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -108,29 +106,22 @@ export function metaFields(row: KeyMeta & Pick<KeyValue, 'ttlMs'>): MetaFields {
   return { createRevision, modRevision, version, revision, ...(ttlMs === undefined ? {} : { ttlMs }) };
 }
 
+type ListedFields = Omit<KeyMeta, 'revision'> & Pick<KeyValue, 'value' | 'expiresAtMs' | 'hasLease'>;
+
 /** A row of a list, under the key that its reader sees. */
-export function listedRow(key: Uint8Array, row: KeyPage['rows'][number], revision: number): KeyValue {
+export function listedRow(key: Uint8Array, row: ListedFields, revision: number): KeyValue {
   const listed = new KeyValue(key, row.value, row, revision);
   const { expiresAtMs = 0, hasLease = false } = row;
   if (expiresAtMs > 0) return Object.assign(listed, { expiresAtMs });
   return hasLease ? Object.assign(listed, { hasLease }) : listed;
 }
 
+/** A copy of a listed row, for keeping it long. The row itself would keep its whole page in memory. */
+export function ownRow(row: KeyValue): KeyValue {
+  return new KeyValue(copyOf(row.key), copyOf(row.value), row, row.revision);
+}
+
 /** Copies the value, because a view of it would keep the whole response in memory. */
 export function keyValueOf(key: Uint8Array, response: Omit<GetResponse, 'expiresAtMs' | 'hasLease'>): KeyValue {
   return new KeyValue(key, copyOf(response.value), response, response.revision, response.ttlMs);
-}
-
-/**
- * Decodes at least one message of a List. Copies keys and values, because views would keep the whole network buffer in
- * memory.
- */
-export function pageOf(messages: readonly Uint8Array[]): KeyPage {
-  let revision = 0;
-  const rows = messages.map((message) => {
-    const row = kvMethods.list.response.decode(message);
-    revision = row.revision;
-    return { ...row, key: copyOf(row.key), value: copyOf(row.value) };
-  });
-  return { revision, rows };
 }

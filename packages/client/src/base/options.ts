@@ -43,8 +43,7 @@ export interface ClientOptions {
   readonly maxBatchOperations?: number | undefined;
   /**
    * The maximum number of batches of each kind in flight to one server, and in a sharded keyspace for one shard.
-   * Further calls wait and go into the next batch. Four times as many lists and counts may wait for their first
-   * row, or more if the servers are far away. Default 4.
+   * Further calls wait and go into the next batch. Default 4.
    */
   readonly maxBatchesInFlight?: number | undefined;
   /**

@@ -14,6 +14,11 @@ export function deliver(operation: Operation, response: Uint8Array): void {
     case 'write':
       operation.resolve(operation.method.response.decode(response));
       return;
+    case 'list':
+      operation.resolve(
+        (operation.list.count === undefined ? kvMethods.listPage : kvMethods.count).response.decode(response),
+      );
+      return;
     case 'single':
       operation.resolve(response);
       return;
@@ -47,8 +52,11 @@ export function deliverResult(operation: Operation, result: BatchResult): Failur
   const { code, message, error } = result;
   if (code !== 0) return failureOfResult(code, message, error);
   const written = operation.kind === 'write' ? operation.method.fromBatch(result) : undefined;
+  const listed =
+    operation.kind === 'list' ? result[operation.list.count === undefined ? 'listPage' : 'count'] : undefined;
   if (operation.kind === 'get' && result.get !== undefined) operation.resolve(found(result.get));
   else if (operation.kind === 'write' && written !== undefined) operation.resolve(written);
+  else if (operation.kind === 'list' && listed !== undefined) operation.resolve(listed);
   else return wrongResult(operation);
   return undefined;
 }

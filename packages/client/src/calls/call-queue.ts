@@ -16,6 +16,10 @@ const SHARE_MIN = 32;
 const SINGLES_AHEAD_MAX = 64;
 
 function bytesOf(operation: Operation): number {
+  if (operation.kind === 'list') {
+    const { prefix, start, end } = operation.list.request;
+    return prefix.length + start.length + end.length;
+  }
   if (operation.kind !== 'write') return operation.kind === 'single' ? 0 : operation.key.length;
   const { key, value, bytes } = operation.request;
   return bytes ?? key.length + (value?.length ?? 0);
@@ -53,7 +57,9 @@ export function laneQueues(operationsMax: number, sessions: SessionSource | unde
     mayNumber: () => singlesAhead < SINGLES_AHEAD_MAX || writes.length === 0,
     onNumbered: () => (singlesAhead = writes.length === 0 ? 0 : singlesAhead + 1),
   });
-  return [writes, queue(), queue(), queue(), singles, new CallQueue(1, undefined)];
+  const alone = (): CallQueue => new CallQueue(1, undefined);
+  const lists = (): CallQueue => new CallQueue(operationsMax, undefined);
+  return [writes, queue(), queue(), queue(), singles, alone(), lists(), lists(), lists(), alone()];
 }
 
 /** How a queue shares the sequence numbers of a session with another. */

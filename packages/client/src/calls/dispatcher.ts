@@ -9,13 +9,13 @@
 import type { BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { AbortListeners } from '../base/abort-listeners.js';
-import { attemptTimes, doubledLimit, hasTimeForAnother } from '../base/attempt-times.js';
+import { attemptTimes, hasTimeForAnother } from '../base/attempt-times.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
 import { StackLimit } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
 import { ClientError } from '../base/errors.js';
-import { type Endpoint, isNumbered, Lane, type LaneIndex } from '../servers/endpoint.js';
+import { type Endpoint, isNumbered, Lane, type LaneIndex, readLanes } from '../servers/endpoint.js';
 import {
   type Failure,
   failureOf,
@@ -39,8 +39,9 @@ import { Deadlines } from './deadlines.js';
 import { type CallQueue, type LaneQueues, laneQueues } from './call-queue.js';
 import { KeyOrder } from './key-order.js';
 import { messageOf } from './messages.js';
-import { type GetOperation, isRead, type Operation, STALE_ANSWERS_MAX, txnMethod } from './operation.js';
-import { decideRetry } from './retry.js';
+import { type GetOperation, isOfHistory, isRead, type Operation, txnMethod } from './operation.js';
+import { sendWithProbes } from './probes.js';
+import { decideRetry, limitOfAttempt, listFailure, nextForStale } from './retry.js';
 import { type ShardBatch, ShardQueues } from './shard-queues.js';
 import { sharedRead } from './shared-read.js';
 import { StartingWatches } from './starting-watches.js';
@@ -149,13 +150,14 @@ export class Dispatcher {
    * @param closer of a `Kv` that can be closed before its client
    */
   submit(operation: Operation, signal: AbortSignal | undefined, level?: number, closer?: Closer): void {
-    if (operation.kind !== 'single' && operation.isOrdered) {
+    if ((operation.kind === 'get' || operation.kind === 'write') && operation.isOrdered) {
       if (this.#mayKeepOrder) this.order.enter(operation);
       else if (operation.kind === 'write' && operation.spans !== undefined) operation.lane = Lane.singleWrite;
     } else if (operation.kind === 'write' && operation.method === txnMethod && !this.#hasRoomInBatch) {
       operation.lane = Lane.singleWrite;
     }
-    const known = operation.kind === 'get' ? undefined : this.#options.untilKnown(operation.timeoutMs, signal, level);
+    const isAtOnce = operation.kind === 'get' || operation.kind === 'list';
+    const known = isAtOnce ? undefined : this.#options.untilKnown(operation.timeoutMs, signal, level);
     if (known === undefined) this.#begin(operation, signal, closer);
     else {
       const begin = (timeoutMs: number): void => this.#begin(Object.assign(operation, { timeoutMs }), signal, closer);
@@ -189,9 +191,9 @@ export class Dispatcher {
     const servers = this.#servers;
     const consequence = servers.isNamed ? WRITE_NOT_CARRIED_OVER : WRITE_IN_DOUBT;
     for (const operation of this.#deadlines.all()) {
-      if (operation.kind !== 'get') {
+      if (operation.kind === 'write' || operation.kind === 'single') {
         this.#reject(operation, servers.historyEnded(consequence, { mayHaveHappened: true }));
-      } else if (operation.read.revision !== 0) this.#reject(operation, servers.historyEnded(REVISION_IS_VOID));
+      } else if (isOfHistory(operation)) this.#reject(operation, servers.historyEnded(REVISION_IS_VOID));
     }
     this.#flushSoon();
   }
@@ -218,6 +220,9 @@ export class Dispatcher {
         ? operation.isOrdered && this.startingWatches.hold(operation, this.#resume)
         : operation.earlier !== undefined;
     if (isHeld) return;
+    const server = operation.kind === 'list' ? operation.list.server : undefined;
+    if (server?.isAnswering === true && this.#servers.endpoints.includes(server))
+      return void this.#send(server, operation.lane, [operation]);
     this.#queueFor(operation).push(operation);
     this.#submitted += 1;
     this.#flushSoon();
@@ -303,21 +308,26 @@ export class Dispatcher {
     this.#pump(Lane.write);
     // Those that have let the batches go first.
     this.#pump(Lane.singleWrite);
-    this.#pump(Lane.read);
-    this.#pump(Lane.localRead);
-    this.#pump(Lane.leaderRead);
+    for (const lane of readLanes) this.#pump(lane);
   }
 
   #pump(lane: LaneIndex): void {
     const queue = this.#queues[lane];
-    const isUnbatched = lane === Lane.singleWrite || lane === Lane.lease;
+    const isUnbatched = lane === Lane.singleWrite || lane === Lane.lease || lane === Lane.nextPage;
     const inFlightMax = isUnbatched ? UNBATCHED_IN_FLIGHT_MAX : this.#inFlightMax;
     if (this.#servers.isNamed) {
       // Reads don't wait for the list of servers, but a batch of them must not mix shards that nobody knows yet.
       if (!this.#servers.hasAsked && queue.length > 1) return;
       if (this.#servers.shards !== undefined && !isUnbatched && lane !== Lane.write) this.#sortByShard(queue);
+      // Lists of several slots go first, or busy shards would leave them no room.
+      if (lane >= Lane.list) this.#sendQueued(lane, inFlightMax);
       for (const batch of this.#shardQueues.take(lane, inFlightMax)) this.#sendForShards(batch);
     }
+    this.#sendQueued(lane, inFlightMax);
+  }
+
+  #sendQueued(lane: LaneIndex, inFlightMax: number): void {
+    const queue = this.#queues[lane];
     if (queue.length === 0) return;
     const share = this.#shareOf(lane);
     while (queue.length > 0) {
@@ -345,16 +355,22 @@ export class Dispatcher {
       : queue.share(isWrite ? 1 : this.#servers.equals(lane));
   }
 
-  /** For reads that were made before the shards were known. */
+  /** For reads that were made before the shards were known. Lists of several slots come back to this queue. */
   #sortByShard(queue: CallQueue): void {
-    while (queue.length > 0) for (const read of queue.take(queue.length)) this.#queueFor(read).push(read);
+    const reads: Operation[] = [];
+    while (queue.length > 0) reads.push(...queue.take(queue.length));
+    for (const read of reads) this.#queueFor(read).push(read);
   }
 
   /** Resolves when the message has ended. Never rejects. */
   #send(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[]): Promise<void> {
     const attempt = this.#beginAttempt(endpoint, lane, operations);
-    const { path, bytes } = messageOf(operations, this.#keyspace);
-    return endpoint.channel.unary(path, bytes, attempt).then(
+    const message = messageOf(operations, this.#keyspace);
+    const isProbed = lane >= Lane.list && this.#options.extendsAttempts === true;
+    const answer = isProbed
+      ? sendWithProbes({ clock: this.#deps.clock, servers: this.#servers, endpoint, operations, message, attempt })
+      : endpoint.channel.unary(message.path, message.bytes, attempt);
+    return answer.then(
       (response) => this.#answered(endpoint, lane, operations, response),
       (cause: unknown) => this.#failed(endpoint, lane, operations, cause),
     );
@@ -405,9 +421,11 @@ export class Dispatcher {
       if (operation.attempts > 1) this.retries += 1;
       if (operation.deadlineMs > deadlineMs) deadlineMs = operation.deadlineMs;
       if (operation.shortAttempts > shortAttempts) shortAttempts = operation.shortAttempts;
+      if (operation.kind === 'list')
+        Object.assign(operation.list, { server: endpoint, history: this.#servers.history });
     }
     endpoint.sent(lane, operations.length);
-    const limitMs = this.#limitOf(lane, operations[0]?.timeoutMs ?? 0, shortAttempts);
+    const limitMs = limitOfAttempt(this.#options, lane, operations[0], shortAttempts);
     const leftMs = deadlineMs - this.#deps.clock.nowMs();
     const { timeoutMs, answerMarginMs, extraMs } = attemptTimes(leftMs, limitMs, this.#options.extendsAttempts);
     return {
@@ -417,17 +435,6 @@ export class Dispatcher {
       historyId: this.#servers.history.id,
       sendsAtOnce: operations.length >= AT_ONCE_CALLS_MIN,
     };
-  }
-
-  /**
-   * The limit of an attempt. A write that can't be retried has none: it gets all the time. A lease keep-alive begins
-   * with a third of its time, so that it can leave a silent server.
-   */
-  #limitOf(lane: LaneIndex, timeoutMs: number, shortAttempts: number): number | undefined {
-    if (isNumbered(lane) && this.#sessions === undefined) return undefined;
-    if (lane !== Lane.lease) return doubledLimit(this.#options, shortAttempts);
-    const attemptTimeoutMs = Math.min(this.#options.attemptTimeoutMs, Math.ceil(timeoutMs / 3));
-    return doubledLimit({ ...this.#options, attemptTimeoutMs }, shortAttempts);
   }
 
   #answered(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[], response: Uint8Array): void {
@@ -507,7 +514,7 @@ export class Dispatcher {
       this.order.refused(operation);
       return false;
     }
-    const failure = withServer(unnamed, endpoint.address);
+    const failure = withServer(operation.kind === 'list' ? listFailure(unnamed) : unnamed, endpoint.address);
     operation.shardCalls?.shard.failed(endpoint, failure, this.#deps.clock.nowMs());
     const { session, isMaybeDone, attempts, lane } = operation;
     const isOnce = session !== undefined || lane === Lane.lease;
@@ -587,14 +594,4 @@ export class Dispatcher {
     operation.session?.window.release(operation.sequence);
     this.order.end(operation, error);
   }
-}
-
-/**
- * Handles a server whose data is too stale: tries another follower, then the leader, and finally a linearizable read.
- * Returns false when all of these have been tried.
- */
-function nextForStale(operation: Operation): boolean {
-  operation.staleAnswers += 1;
-  if (operation.staleAnswers > 1) operation.lane = Lane.leaderRead;
-  return operation.staleAnswers <= STALE_ANSWERS_MAX;
 }

@@ -1,9 +1,16 @@
 /** Encodes calls: one as its own request, several as a Batch. */
 import type { Init } from '@kvorum/protocol';
 import type { BatchOperation } from '@kvorum/protocol/kvorum/v1/batch.js';
-import type { GetRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { CountRequest, GetRequest, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import { type GetOperation, type Operation, readAfter, type WriteOperation, type WriteRequest } from './operation.js';
+import {
+  type GetOperation,
+  type ListOperation,
+  type Operation,
+  readAfter,
+  type WriteOperation,
+  type WriteRequest,
+} from './operation.js';
 
 export interface Message {
   readonly path: string;
@@ -24,6 +31,10 @@ function single(operation: Operation, keyspace: string): Message {
       return { path: kvMethods.get.path, bytes: kvMethods.get.request.encode(getRequest(operation, keyspace)) };
     case 'write':
       return { path: operation.method.path, bytes: operation.method.request.encode(writeRequest(operation, keyspace)) };
+    case 'list': {
+      const { path, request } = operation.list.count === undefined ? kvMethods.listPage : kvMethods.count;
+      return { path, bytes: request.encode(listRequest(operation)) };
+    }
     case 'single':
       return { path: operation.path, bytes: operation.encode(keyspace) };
   }
@@ -35,6 +46,10 @@ function batchOperation(operation: Operation, keyspace: string): Init<BatchOpera
       return { get: getRequest(operation, keyspace) };
     case 'write':
       return operation.method.toBatch(writeRequest(operation, keyspace));
+    case 'list':
+      return operation.list.count === undefined
+        ? { listPage: listRequest(operation) }
+        : { count: listRequest(operation) };
     case 'single':
       throw new Error(`${operation.path} can't be batched`);
   }
@@ -42,6 +57,14 @@ function batchOperation(operation: Operation, keyspace: string): Init<BatchOpera
 
 function getRequest({ key, read, staleAnswers }: GetOperation, keyspace: string): Init<GetRequest> {
   return { key, keyspace, allowMissing: true, ...readAfter(read, staleAnswers) };
+}
+
+export function listRequest({
+  list: { request, count },
+  staleAnswers,
+}: ListOperation): Init<ListRequest & CountRequest> {
+  if (staleAnswers === 0 && count !== 'shallow') return request;
+  return { ...request, ...readAfter(request, staleAnswers), shallow: count === 'shallow' };
 }
 
 /** Changes the request instead of copying it, because every write takes this path. */

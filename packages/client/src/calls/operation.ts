@@ -4,9 +4,16 @@ import type { BatchOperation, BatchResult } from '@kvorum/protocol/kvorum/v1/bat
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { TxnRequest, TxnResponse } from '@kvorum/protocol/kvorum/v1/txn.js';
 import type { ClientError } from '../base/errors.js';
-import type { LaneIndex } from '../servers/endpoint.js';
-import { Consistency, type GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { Endpoint, LaneIndex } from '../servers/endpoint.js';
+import {
+  Consistency,
+  type CountResponse,
+  type GetResponse,
+  type ListPageResponse,
+  type ListRequest,
+} from '@kvorum/protocol/kvorum/v1/read.js';
 import type { Failure } from '../servers/failure.js';
+import type { History } from '../servers/history.js';
 import type { Session } from '../session/session.js';
 import type { KeySpan } from './key-span.js';
 import type { OpenKey } from './open-keys.js';
@@ -154,11 +161,36 @@ export interface SingleOperation extends OperationBase {
   readonly resolve: (response: Uint8Array) => void;
 }
 
-export type Operation = GetOperation | WriteOperation | SingleOperation;
+/** What a page or a count asks for. The dispatcher notes here where its last attempt went. */
+export interface ListCall {
+  readonly request: ListRequest;
+  /** Undefined for a page. */
+  readonly count: 'all' | 'shallow' | undefined;
+  /** If it is set before, the first attempt goes there. */
+  server: Endpoint | undefined;
+  history: History | undefined;
+}
+
+/** A page of a list, or a count. */
+export interface ListOperation<Response = ListPageResponse | CountResponse> extends OperationBase {
+  readonly kind: 'list';
+  readonly isOrdered?: false;
+  readonly list: ListCall;
+  /** Throws if the rows can't be decoded. */
+  resolve(response: Response): void;
+}
+
+export type Operation = GetOperation | WriteOperation | SingleOperation | ListOperation;
 
 /** Whether the call changes nothing on the servers. */
 export function isRead(operation: Operation): boolean {
-  return operation.kind === 'get' || (operation.kind === 'single' && operation.path === kvMethods.listLeases.path);
+  return operation.kind === 'single' ? operation.path === kvMethods.listLeases.path : operation.kind !== 'write';
+}
+
+/** Whether the read makes sense only in the history in which it began. */
+export function isOfHistory(operation: GetOperation | ListOperation): boolean {
+  if (operation.kind === 'get') return operation.read.revision !== 0;
+  return operation.list.request.revision !== 0 || operation.list.request.pageToken !== 0;
 }
 
 /** What the caller says about an operation. */
@@ -168,7 +200,7 @@ type Given<Kind> = Omit<Kind, Exclude<keyof OperationBase, 'lane' | 'timeoutMs' 
 export function newOperation<Kind extends Operation>(given: Given<Kind>): Kind;
 export function newOperation(given: Readonly<Record<string, unknown>>): Record<keyof OperationBase, unknown> {
   const { kind, lane, timeoutMs, resolve, reject, key, read, method, request, target, path, encode } = given;
-  const { isOrdered = false, spans } = given;
+  const { isOrdered = false, spans, list } = given;
   const operation = {
     kind,
     lane,
@@ -184,6 +216,7 @@ export function newOperation(given: Readonly<Record<string, unknown>>): Record<k
     encode,
     isOrdered,
     spans,
+    list,
     deadlineMs: 0,
     isSettled: false,
     isInFlight: false,

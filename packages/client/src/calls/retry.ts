@@ -1,6 +1,9 @@
-/** Decides whether a failed call is retried. */
-import { type ErrorRow, errorTable } from '@kvorum/protocol';
-import { type Failure, isValueLost } from '../servers/failure.js';
+/** Decides whether a failed call is retried, where, and with how much time. */
+import { type ErrorRow, errorTable, KvorumError } from '@kvorum/protocol';
+import { type AttemptLimit, doubledLimit } from '../base/attempt-times.js';
+import { isNumbered, Lane, type LaneIndex } from '../servers/endpoint.js';
+import { type Failure, isTooSlow, isValueLost } from '../servers/failure.js';
+import { type Operation, STALE_ANSWERS_MAX } from './operation.js';
 
 /** What the decision depends on. */
 export interface RetryCase {
@@ -46,7 +49,7 @@ export function decideRetry(call: RetryCase, { error, isAnswer, isNotDone }: Fai
     // The result of any earlier attempt was lost with the session. This attempt did nothing.
     return call.isMaybeDone ? 'fail' : 'newSession';
   }
-  if (!isPassing(error.code, isAnswer) || isValueLost(error)) return 'fail';
+  if (!isPassing(error.code, isAnswer) || isValueLost(error) || error.details.field === 'cursor') return 'fail';
   if (call.isWrite && !call.isOnce && !isNotDone) return 'fail';
   return isNotDone && error.code !== 'TOO_MANY_REQUESTS' ? 'elsewhere' : 'again';
 }
@@ -60,4 +63,43 @@ export function mayHaveHappened(call: RetryCase, { error, isNotDone }: Failure):
 
 function isPassing(code: string, isAnswer: boolean): boolean {
   return isAnswer ? passing.has(code) : !foreignAndFinal.has(code);
+}
+
+/**
+ * Handles a server whose data is too stale: tries another follower, then the leader, and finally a linearizable read.
+ * Returns false when all of these have been tried.
+ */
+export function nextForStale(operation: Operation): boolean {
+  operation.staleAnswers += 1;
+  if (operation.staleAnswers > 1) operation.lane = operation.kind === 'list' ? Lane.leaderList : Lane.leaderRead;
+  return operation.staleAnswers <= STALE_ANSWERS_MAX;
+}
+
+/**
+ * The limit of an attempt. A write that can't be retried has none: it gets all the time. A lease keep-alive begins
+ * with a third of its time, so that it can leave a silent server. Each attempt of a count gets more time, because a
+ * count at an old revision takes long after many changes.
+ */
+export function limitOfAttempt(
+  options: AttemptLimit & { readonly session: boolean },
+  lane: LaneIndex,
+  first: Operation | undefined,
+  shortAttempts: number,
+): number | undefined {
+  if (isNumbered(lane) && !options.session) return undefined;
+  if (first?.kind === 'list' && first.list.count !== undefined && options.extendsAttempts !== true)
+    return options.attemptTimeoutMs * first.attempts;
+  if (lane !== Lane.lease) return doubledLimit(options, shortAttempts);
+  const attemptTimeoutMs = Math.min(options.attemptTimeoutMs, Math.ceil((first?.timeoutMs ?? 0) / 3));
+  return doubledLimit({ ...options, attemptTimeoutMs }, shortAttempts);
+}
+
+/** The failure of a page or a count. It names a silent server, and explains that a node of 0.6.0 knows no pages. */
+export function listFailure(failure: Failure): Failure {
+  const { code, details } = failure.error;
+  if (code === 'TIMEOUT' && !isTooSlow(failure))
+    return { ...failure, error: new KvorumError(code, 'this node did not answer in time') };
+  if (code !== 'ROUTE_NOT_FOUND' && (code !== 'INVALID_ARGUMENT' || details.field !== 'operation')) return failure;
+  const message = 'this node is too old for the lists of this client; upgrade all nodes before their clients';
+  return { error: new KvorumError('UNAVAILABLE', message, {}, failure.error), isAnswer: true, isNotDone: true };
 }

@@ -8,9 +8,9 @@
  */
 import { slotOf, slotOfLease } from '@kvorum/protocol';
 import type { ClientClock, Scheduled } from '../base/deps.js';
-import { type Endpoint, isNumbered, Lane, type LaneCounts, type LaneIndex } from '../servers/endpoint.js';
+import { type Endpoint, isNumbered, Lane, type LaneCounts, type LaneIndex, noCounts } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
-import type { Shard } from '../servers/shard-map.js';
+import type { Shard, ShardMap } from '../servers/shard-map.js';
 import type { ParentSessions, SessionKeeper } from '../session/session-keeper.js';
 import { Batch, type LaneQueues, laneQueues } from './call-queue.js';
 import type { KeyOrder } from './key-order.js';
@@ -96,13 +96,12 @@ export class ShardQueues {
   callsOf(operation: Operation): ShardCalls | undefined {
     const { servers, operationsMax, order, sessionsOf } = this.#deps;
     if (servers.shards === undefined) return undefined;
-    const slot = slotOfCall(operation);
-    const shard = slot === undefined ? undefined : servers.shards.ofSlot(slot);
+    const shard = shardOf(operation, servers.shards);
     if (shard === undefined) return undefined;
     let calls = this.#byShard.get(shard);
     if (calls === undefined) {
       const sessions = sessionsOf(shard, this.#parentOf(shard));
-      calls = { shard, sessions, queues: laneQueues(operationsMax, sessions, order), inFlight: [0, 0, 0, 0, 0, 0] };
+      calls = { shard, sessions, queues: laneQueues(operationsMax, sessions, order), inFlight: noCounts() };
       this.#byShard.set(shard, calls);
     }
     return calls;
@@ -226,7 +225,9 @@ function isSmall({ isFull, operations }: ShardBatch): boolean {
   return !isFull && operations.length < SMALL_CALLS;
 }
 
-function slotOfCall(operation: Operation): number | undefined {
-  if (operation.kind !== 'single') return slotOf(operation.kind === 'get' ? operation.key : operation.request.key);
-  return operation.target === undefined ? undefined : slotOfLease(operation.target);
+function shardOf(operation: Operation, shards: ShardMap): Shard | undefined {
+  if (operation.kind === 'list') return shards.ofKeys(operation.list.request);
+  if (operation.kind === 'single')
+    return operation.target === undefined ? undefined : shards.ofSlot(slotOfLease(operation.target));
+  return shards.ofSlot(slotOf(operation.kind === 'get' ? operation.key : operation.request.key));
 }

@@ -19,14 +19,13 @@ test("if a server's data is too old for a read, it stays in use, and another fol
   await clock.advance(10);
   await clock.until(client.set('k', 'v'));
   cluster.fate = ({ address, method }) =>
-    address !== 'a:1' && ['Get', 'Batch', 'List'].includes(method) ? stale : 'ok';
+    address !== 'a:1' && ['Get', 'Batch', 'ListPage'].includes(method) ? stale : 'ok';
   cluster.calls.length = 0;
   const beganMs = clock.nowMs();
   assert.equal((await clock.until(client.get('k', bounded)))?.text(), 'v');
   assert.ok(clock.nowMs() - beganMs < 10, 'without a pause');
   assert.deepEqual(cluster.seen('Get').sort(), ['a:1 Get', 'b:1 Get', 'c:1 Get']);
   await clock.until(Promise.all(Array.from({ length: 5 }, () => client.get('k', bounded))));
-  cluster.rowsBeforeFate = 0;
   assert.equal((await clock.until(client.list(bounded).next())).done, false);
   assert.deepEqual(
     client.stats().servers.map(({ failures }) => failures),
@@ -47,16 +46,15 @@ test("if the leader's data is too old as well, it gets a linearizable read", asy
   await clock.until(client.set('k', 'v'));
   const { get, list } = kvMethods;
   const isBounded = ({ method, request }: FakeCall): boolean =>
-    (method === 'List' ? list : get).request.decode(request).consistency === Consistency.MAX_STALENESS;
-  cluster.fate = (call) => (['Get', 'List'].includes(call.method) && isBounded(call) ? stale : 'ok');
-  cluster.rowsBeforeFate = 0;
+    (method === 'ListPage' ? list : get).request.decode(request).consistency === Consistency.MAX_STALENESS;
+  cluster.fate = (call) => (['Get', 'ListPage'].includes(call.method) && isBounded(call) ? stale : 'ok');
   cluster.calls.length = 0;
   const beganMs = clock.nowMs();
   assert.equal((await clock.until(client.get('k', bounded)))?.text(), 'v');
   assert.ok(clock.nowMs() - beganMs < 10, 'without a pause');
   assert.deepEqual(cluster.seen('Get').slice(2), ['a:1 Get', 'a:1 Get']);
   assert.equal((await clock.until(client.list(bounded).toArray())).length, 1);
-  assert.deepEqual(cluster.seen('List').slice(2), ['a:1 List', 'a:1 List']);
+  assert.deepEqual(cluster.seen('ListPage').slice(2), ['a:1 ListPage', 'a:1 ListPage']);
   await clock.until(client.close());
 });
 

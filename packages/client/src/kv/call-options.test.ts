@@ -56,7 +56,7 @@ test('an unknown option is refused, because a typo would silently have no effect
     assert.deepEqual([error.code, error.field, error.mayHaveHappened], ['INVALID_ARGUMENT', field, false]);
     assert.match(error.message, allowed);
   }
-  assert.deepEqual(cluster.seen('Get', 'Set', 'Delete', 'List', 'Watch'), []);
+  assert.deepEqual(cluster.seen('Get', 'Set', 'Delete', 'ListPage', 'Watch'), []);
   await clock.until(client.close());
 });
 
@@ -135,7 +135,6 @@ test('timeoutMs may be text', async () => {
   const client = createClient(['a:1'], { timeoutMs: '2s' }, cluster.deps);
   await cluster.clock.until(client.set('k', 'v'));
   cluster.fate = () => 'silent';
-  cluster.rowsBeforeFate = 0;
   const timeoutMs = '5s';
   for (const [start, ms] of [
     [() => client.get('k'), 2_000],

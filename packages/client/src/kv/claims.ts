@@ -65,7 +65,12 @@ export function claimMessage(keys: KeyPrefix, options: ClaimOptions): Init<TxnCl
  * watch, it outlasts any outage.
  */
 export async function waitUnclaimed(depsOf: () => ListDeps, range: ClaimRange, signal: AbortSignal): Promise<void> {
-  const { deps, servers, aborts, closer } = depsOf();
+  const {
+    deps,
+    servers,
+    aborts,
+    verbs: { closer },
+  } = depsOf();
   const { history } = servers;
   const ending = new AbortController();
   const stops = [aborts.listen(signal, () => ending.abort()), closer.onClose(() => ending.abort())];
@@ -97,7 +102,7 @@ export async function waitUnclaimed(depsOf: () => ListDeps, range: ClaimRange, s
 
 /** One call. Throws a server's refusal, and returns an error that is neither that nor an outage. */
 async function ask(
-  { servers, keyspace, prefix: keys }: ListDeps,
+  { servers, verbs: { keyspace, prefix: keys } }: ListDeps,
   range: ClaimRange,
   signal: AbortSignal,
 ): Promise<'found' | 'ended' | 'away' | ClientError> {

@@ -25,6 +25,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   /** Fetches the first page for {@link KeyList.revision}. If it fails, the reader gets the error, too. */
   #ahead: Promise<void> | undefined = undefined;
   #hasBegun = false;
+  #hasAnswer = false;
 
   /** @param position must settle before the first page, or before the end */
   constructor(pages: AsyncGenerator<readonly Row[], undefined, undefined>, position: Deferred<ListPosition>) {
@@ -61,7 +62,10 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   /** All remaining rows. */
   async toArray(): Promise<Row[]> {
     const rows: Row[] = [];
-    for await (const row of this) rows.push(row);
+    for await (const row of this) {
+      rows.push(row);
+      while (this.#waiting === 0 && this.#at < this.#page.length) rows.push(this.#page[this.#at++] as Row);
+    }
     return rows;
   }
 
@@ -89,12 +93,10 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   async return(value?: unknown): Promise<IteratorReturnResult<unknown>> {
     this.#hasBegun = true;
     this.#page = [];
-    this.#position.reject(
-      new ClientError(
-        'CANCELLED',
-        'the revision of the list is unknown, because the loop was left before the server had answered; read at least one key first',
-      ),
-    );
+    const unknown =
+      'the revision of the list is unknown, because the loop was left before the server had answered; read at least one key first';
+    // An error costs more than a short list.
+    if (!this.#hasAnswer) this.#position.reject(new ClientError('CANCELLED', unknown));
     await this.#pages.return(undefined);
     // A page may have arrived meanwhile.
     this.#page = [];
@@ -152,15 +154,8 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
     try {
       while (this.#at >= this.#page.length) {
         const { done, value } = await this.#pages.next();
-        if (done === true) {
-          this.#position.reject(
-            new ClientError(
-              'INTERNAL',
-              'the answer to a list has no revision; check that the address belongs to a kvorum node',
-            ),
-          );
-          return;
-        }
+        this.#hasAnswer = true;
+        if (done === true) return;
         this.#page = value;
         this.#at = 0;
       }

@@ -7,9 +7,8 @@ import { toText } from '../base/bytes.js';
 import type { Client } from '../client.js';
 import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
-import { FakeCluster } from '../testing/fake-cluster.js';
-import type { Channel } from '../base/deps.js';
-import { type KeyValue, pageOf } from '../base/key-value.js';
+import { FakeCluster, type Fate } from '../testing/fake-cluster.js';
+import type { KeyValue } from '../base/key-value.js';
 import type { ListOptions } from './list.js';
 
 const keys = Array.from({ length: 10 }, (_, at) => `k${at}`);
@@ -17,6 +16,7 @@ const keys = Array.from({ length: 10 }, (_, at) => `k${at}`);
 async function start(): Promise<{ readonly cluster: FakeCluster; readonly client: Client }> {
   const addresses = ['a:1', 'b:1', 'c:1'];
   const cluster = new FakeCluster(addresses);
+  cluster.store.pageRows = 3;
   const client = createClient(addresses, { attemptTimeoutMs: 100, timeoutMs: 1_000 }, cluster.deps);
   await cluster.clock.until(Promise.all(keys.map((key) => client.set(key, key))));
   return { cluster, client };
@@ -35,13 +35,17 @@ async function rest(list: AsyncIterable<KeyValue>): Promise<string[]> {
 }
 
 const requests = ({ calls }: FakeCluster) =>
-  calls.filter(({ method }) => method === 'List').map(({ request }) => kvMethods.list.request.decode(request));
+  calls.filter(({ method }) => method === 'ListPage').map(({ request }) => kvMethods.listPage.request.decode(request));
+
+/** @param numbers of the requests for pages, from 1 */
+function failPages(cluster: FakeCluster, fate: Fate, numbers: readonly number[]): void {
+  cluster.fate = ({ method }) => (method === 'ListPage' && numbers.includes(requests(cluster).length) ? fate : 'ok');
+}
 
 for (const fate of ['lost', 'silent', new KvorumError('STOPPED', 'the node stops')] as const) {
   test(`after a failure, a list continues on another server after its last row, at its revision: ${String(fate)}`, async () => {
     const { cluster, client } = await start();
-    let left = 2;
-    cluster.fate = ({ method }) => (method === 'List' && left-- > 0 ? fate : 'ok');
+    failPages(cluster, fate, [2]);
     const found = await cluster.clock.until(rows(client, { limit: 8, keysOnly: true, consistency: 'serializable' }));
     assert.deepEqual(
       found,
@@ -57,11 +61,17 @@ for (const fate of ['lost', 'silent', new KvorumError('STOPPED', 'the node stops
       ]),
       [
         ['', 8, 0, 1, true],
-        ['k2\0', 5, 11, 0, true],
-        ['k5\0', 2, 11, 0, true],
+        ['k3', 5, 11, 0, true],
+        ['k3', 5, 11, 0, true],
+        ['k6', 2, 11, 0, true],
       ],
     );
-    assert.notEqual(cluster.seen('List')[0], cluster.seen('List')[1]);
+    const servers = cluster.seen('ListPage');
+    assert.deepEqual(
+      servers.map((server) => servers.indexOf(server)),
+      [0, 0, 2, 2],
+      'it leaves only a server that fails',
+    );
     await cluster.clock.until(client.close());
   });
 }
@@ -76,9 +86,8 @@ test('throw and return end a list as they end a generator', async () => {
   await cluster.clock.until(client.close());
 });
 
-test('a list that lost its server after the last row sends no further request', async () => {
+test('a list that has reached its limit sends no further request', async () => {
   const { cluster, client } = await start();
-  cluster.fate = ({ method }) => (method === 'List' ? 'lost' : 'ok');
   assert.equal((await cluster.clock.until(rows(client, { limit: 3 }))).length, 3);
   assert.equal(requests(cluster).length, 1);
   await cluster.clock.until(client.close());
@@ -89,20 +98,22 @@ test('an abandoned list does not keep the process alive once the client is close
   const { clock } = cluster;
   assert.equal((await clock.until(client.list().next())).value?.keyText(), 'k0');
   await clock.until(client.close());
+  await clock.advance(cluster.latencyMs);
   assert.equal(clock.timers, 0);
 });
 
 test('a list fails if no row arrives in time, if its revision is compacted, when its signal aborts, and when the client closes', async () => {
   const { cluster, client } = await start();
   const { clock } = cluster;
-  cluster.rowsBeforeFate = 0;
-  cluster.fate = ({ method }) => (method === 'List' ? 'lost' : 'ok');
+  cluster.fate = ({ method }) => (method === 'ListPage' ? 'lost' : 'ok');
   const late = await clock.until(failure(rows(client, {})));
   assert.deepEqual([late.code, late.mayHaveHappened], ['TIMEOUT', false]);
+  // The pause after its last attempt ends.
+  await clock.advance(1_000);
   cluster.fate = ({ method }) =>
-    method === 'List' ? new KvorumError('COMPACTED', 'gone', { compactRevision: 9 }) : 'ok';
+    method === 'ListPage' ? new KvorumError('COMPACTED', 'gone', { compactRevision: 9 }) : 'ok';
   assert.equal((await clock.until(failure(rows(client, { revision: 2 })))).compactRevision, 9);
-  cluster.fate = ({ method }) => (method === 'List' ? 'silent' : 'ok');
+  cluster.fate = ({ method }) => (method === 'ListPage' ? 'silent' : 'ok');
   const controller = new AbortController();
   const aborted = failure(rows(client, { signal: controller.signal }));
   await clock.advance(10);
@@ -118,22 +129,27 @@ test('a list fails if no row arrives in time, if its revision is compacted, when
 test('a silent server is replaced, also after the reader has paused for long', async () => {
   const { cluster, client } = await start();
   const { clock } = cluster;
-  let left = 1;
-  cluster.fate = ({ method }) => (method === 'List' && left-- > 0 ? 'silent' : 'ok');
   const list = client.list();
+  cluster.fate = ({ method }) => (method === 'ListPage' && requests(cluster).length > 1 ? 'silent' : 'ok');
   assert.equal((await clock.until(list.next())).done, false);
   await clock.advance(10_000);
+  const before = requests(cluster).length;
+  failPages(cluster, 'silent', [before + 1]);
   const found = await clock.until(rest(list));
   assert.deepEqual(found, keys.slice(1));
-  assert.equal(requests(cluster).filter(({ limit }) => limit === 0).length, 2);
+  assert.deepEqual(
+    requests(cluster)
+      .slice(before)
+      .map(({ start }) => toText(start)),
+    ['k3', 'k3', 'k6', 'k9'],
+  );
   await clock.until(client.close());
 });
 
 test('the time limit of the list also limits an attempt', async () => {
   const { cluster, client } = await start();
   const { clock } = cluster;
-  cluster.rowsBeforeFate = 0;
-  cluster.fate = ({ method }) => (method === 'List' ? 'silent' : 'ok');
+  cluster.fate = ({ method }) => (method === 'ListPage' ? 'silent' : 'ok');
   const fromMs = clock.nowMs();
   const error = await clock.until(failure(rows(client, { timeoutMs: 30 })));
   assert.deepEqual([error.code, clock.nowMs() - fromMs], ['TIMEOUT', 30]);
@@ -143,9 +159,7 @@ test('the time limit of the list also limits an attempt', async () => {
 test('the revision of a list is known before its rows, which are all of that revision', async () => {
   const { cluster, client } = await start();
   const { clock } = cluster;
-  cluster.rowsBeforeFate = 0;
-  let left = 1;
-  cluster.fate = ({ method }) => (method === 'List' && left-- > 0 ? 'lost' : 'ok');
+  failPages(cluster, 'lost', [2]);
   const list = client.list();
   assert.equal(await clock.until(list.revision()), 11);
   await clock.until(client.set('k0', 'later'));
@@ -153,7 +167,7 @@ test('the revision of a list is known before its rows, which are all of that rev
   assert.deepEqual([found.length, new Set(found.map(({ revision }) => revision))], [10, new Set([11])]);
   assert.deepEqual(
     requests(cluster).map(({ revision }) => revision),
-    [0, 11],
+    [0, 11, 11, 11, 11],
   );
   await clock.until(client.close());
 });
@@ -184,37 +198,55 @@ test('an error of a list rejects both revision() and next()', async () => {
 
 test('after a failure, a reverse list continues below its last row, at its revision', async () => {
   const { cluster, client } = await start();
-  let left = 2;
-  cluster.fate = ({ method }) => (method === 'List' && left-- > 0 ? 'lost' : 'ok');
+  failPages(cluster, 'lost', [2]);
   const found = await cluster.clock.until(rows(client, { start: 'k1', end: 'k9', limit: 7, reverse: true }));
   assert.deepEqual(found, ['k8@11', 'k7@11', 'k6@11', 'k5@11', 'k4@11', 'k3@11', 'k2@11']);
   assert.deepEqual(
     requests(cluster).map(({ start, end, limit, revision }) => [toText(start), toText(end), limit, revision]),
     [
       ['k1', 'k9', 7, 0],
-      ['k1', 'k6', 4, 11],
-      ['k1', 'k3', 1, 11],
+      ['k1', 'k5\0', 4, 11],
+      ['k1', 'k5\0', 4, 11],
+      ['k1', 'k2\0', 1, 11],
     ],
   );
   await cluster.clock.until(client.close());
 });
 
-test('a reverse list also works on a connection that yields pages, as the real one does', async () => {
-  const { cluster, client: first } = await start();
-  const open = (address: string): Channel => {
-    const channel = cluster.open(address);
-    const { path, request: codec } = kvMethods.list;
-    return {
-      ...channel,
-      async *list(request, options) {
-        for await (const row of channel.stream(path, codec.encode(request), options)) yield pageOf([row]);
-      },
-    };
-  };
-  const client = createClient(cluster.addresses, {}, { ...cluster.deps, connections: { open } });
-  assert.deepEqual(await cluster.clock.until(rows(client, { reverse: true, limit: 1 })), ['k9@11']);
-  await cluster.clock.until(Promise.all([first.close(), client.close()]));
+test('a list that is left early closes the list on its server', async () => {
+  const { cluster, client } = await start();
+  const list = client.list();
+  await cluster.clock.until(list.next().then(() => list.return()));
+  await cluster.clock.advance(10);
+  assert.deepEqual(
+    requests(cluster).map(({ start, pageToken, close }) => [toText(start), pageToken, close]),
+    [
+      ['', 0, false],
+      ['k3', 1, false],
+      ['k6', 2, true],
+    ],
+  );
+  assert.equal(new Set(cluster.seen('ListPage')).size, 1);
+  await cluster.clock.until(client.close());
 });
+
+for (const [name, error, calls] of [
+  ['alone', new KvorumError('ROUTE_NOT_FOUND', 'unknown method'), 1],
+  ['in a batch', new KvorumError('INVALID_ARGUMENT', 'empty operation', { field: 'operation' }), 2],
+] as const) {
+  test(`a list says that the nodes are too old: ${name}`, async () => {
+    const cluster = new FakeCluster(['a:1']);
+    const client = createClient(['a:1'], { timeoutMs: 1_000 }, cluster.deps);
+    cluster.fate = ({ method }) => (method === 'GetServers' ? 'ok' : error);
+    const lists = Array.from({ length: calls }, () => failure(rows(client, {})));
+    const [first] = await cluster.clock.until(Promise.all(lists));
+    assert.equal(
+      first?.message,
+      'no answer within 1000 ms; last error: a:1 is too old for the lists of this client; upgrade all nodes before their clients',
+    );
+    await cluster.clock.until(client.close());
+  });
+}
 
 test('a count takes one call, and no list', async () => {
   const { cluster, client } = await start();
@@ -226,14 +258,14 @@ test('a count takes one call, and no list', async () => {
     [{ start: 'x' }, 0],
   ];
   for (const [options, count] of cases) assert.equal(await cluster.clock.until(client.count(options)), count);
-  assert.deepEqual([cluster.seen('Count').length, cluster.seen('List').length], [5, 0]);
+  assert.deepEqual([cluster.seen('Count').length, cluster.seen('ListPage').length], [5, 0]);
   await cluster.clock.until(client.close());
 });
 
 test('a count is repeated with more time until its time limit, and ends with its signal or its client', async () => {
   const { cluster, client } = await start();
   const { clock } = cluster;
-  cluster.fate = ({ method }) => (method === 'Count' ? 'silent' : 'ok');
+  cluster.fate = ({ method }) => (method === 'Count' || method === 'Batch' ? 'silent' : 'ok');
   assert.equal((await clock.until(failure(client.count()))).code, 'TIMEOUT');
   const attempts = cluster.calls.filter(({ method }) => method === 'Count').map(({ timeoutMs }) => timeoutMs);
   assert.deepEqual(attempts.slice(0, 3), [100, 200, 300]);
@@ -250,8 +282,8 @@ test('a count is repeated with more time until its time limit, and ends with its
 test('a list that is read slowly shows the server that it advances, and one that pauses does not', async () => {
   for (const [msPerRow, pauseMs, expected] of [
     [10, 0, []],
-    [10, 60_000, ['k5\0']],
-    [1_000, 0, ['k3\0', 'k7\0']],
+    [10, 60_000, ['k6']],
+    [1_500, 0, ['k3', 'k6', 'k9']],
   ] as const) {
     const { cluster, client } = await start();
     const sleep = (ms: number) => new Promise<void>((resolve) => void cluster.clock.schedule(ms, resolve));
@@ -259,7 +291,7 @@ test('a list that is read slowly shows the server that it advances, and one that
       for await (const row of client.list({})) await sleep(msPerRow + (row.keyText() === 'k5' ? pauseMs : 0));
     };
     await cluster.clock.until(read());
-    const [, ...further] = requests(cluster);
+    const further = requests(cluster).filter(({ limit }) => limit > 0);
     assert.deepEqual(
       further.map(({ start, limit, revision, keysOnly }) => [toText(start), limit, revision, keysOnly]),
       expected.map((key) => [key, 1, 11, true]),

@@ -8,10 +8,7 @@ import { GrpcClient } from '@kvorum/grpc/internal/client/grpc-client.js';
 import { bytesCodec } from '@kvorum/grpc/internal/grpc/codec.js';
 import { Metadata } from '@kvorum/grpc/internal/grpc/metadata.js';
 import { historyIdHeader } from '@kvorum/protocol';
-import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
-import type { AttemptOptions, Channel, Connections, KeyPage, TokenSource } from '../base/deps.js';
-import { pageOf } from '../base/key-value.js';
+import type { AttemptOptions, Channel, Connections, TokenSource } from '../base/deps.js';
 
 export interface GrpcConnectionsDeps {
   readonly clock: Clock;
@@ -28,7 +25,7 @@ export interface GrpcConnectionsOptions {
 /** The limit for one response: enough for an event with two of the largest values, or a full batch. */
 const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Watches and lists on one connection. A proxy may allow only a few more open calls, and other calls need room. */
+/** Watches and other streams on one connection. A proxy may allow only a few more open calls, and other calls need room. */
 const STREAMS_PER_CONNECTION_MAX = 100;
 
 /** Servers allow 10,000 watches of shards on one connection, so a watch of more shards counts as several streams. */
@@ -73,8 +70,6 @@ export function grpcConnections(
   };
 }
 
-const listMethod = { ...kvMethods.list, response: bytesCodec };
-
 interface Connection {
   readonly client: GrpcClient;
   /** Open streams. */
@@ -118,18 +113,18 @@ class GrpcChannel implements Channel {
     return response;
   }
 
-  stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {
-    const method = this.#method(path);
+  async *stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncGenerator<Uint8Array> {
     const weight = Math.ceil((options.shards ?? 1) / SHARDS_PER_STREAM);
-    return this.#streamed(weight, (client) => client.serverStream(method, request, this.#callOptions(path, options)));
-  }
-
-  list(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage> {
-    const callOptions = this.#callOptions(listMethod.path, options);
-    return this.#streamed(1, async function* (client) {
-      const messages = client.serverStream(listMethod, request, callOptions);
-      for await (const message of messages) yield pageOf([message, ...messages.takeWaiting()]);
-    });
+    const connection = this.#withRoom(STREAMS_PER_CONNECTION_MAX - weight);
+    connection.streams += weight;
+    try {
+      const client = this.#orSpare(connection.client);
+      for await (const part of client.serverStream(this.#method(path), request, this.#callOptions(path, options)))
+        yield part;
+    } finally {
+      connection.streams -= weight;
+      if (connection.streams === 0 && this.#further.delete(connection)) void connection.client.close();
+    }
   }
 
   share(): void {
@@ -151,7 +146,7 @@ class GrpcChannel implements Channel {
   }
 
   #callOptions(path: string, options: AttemptOptions): CallOptions {
-    const { timeoutMs, answerMarginMs, extraMs, signal, onHeaders, historyId = 0 } = options;
+    const { timeoutMs, answerMarginMs, extraMs, signal, historyId = 0 } = options;
     const token = this.#tokenFor?.(path);
     const hasMetadata = historyId !== 0 || token !== undefined;
     if (hasMetadata && (historyId !== this.#historyId || token !== this.#token)) {
@@ -162,7 +157,7 @@ class GrpcChannel implements Channel {
       if (token !== undefined) this.#metadata.append('authorization', `Bearer ${token}`);
     }
     const metadata = hasMetadata ? this.#metadata : undefined;
-    return { timeoutMs, answerMarginMs, extraMs, signal, metadata, onMetadata: onHeaders };
+    return { timeoutMs, answerMarginMs, extraMs, signal, metadata };
   }
 
   #connection(): Connection {
@@ -170,17 +165,6 @@ class GrpcChannel implements Channel {
     const connection = this.#connections[this.#next];
     if (connection === undefined) throw new Error('connectionsPerServer must be 1 or more');
     return connection;
-  }
-
-  async *#streamed<T>(weight: number, begin: (client: GrpcClient) => AsyncIterable<T>): AsyncGenerator<T> {
-    const connection = this.#withRoom(STREAMS_PER_CONNECTION_MAX - weight);
-    connection.streams += weight;
-    try {
-      for await (const part of begin(this.#orSpare(connection.client))) yield part;
-    } finally {
-      connection.streams -= weight;
-      if (connection.streams === 0 && this.#further.delete(connection)) void connection.client.close();
-    }
   }
 
   #withRoom(streamsMax: number): Connection {

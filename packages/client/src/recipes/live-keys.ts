@@ -1,6 +1,6 @@
 /** Follows all keys below a prefix. */
 import { toText } from '../base/bytes.js';
-import type { KeyValue } from '../base/key-value.js';
+import { type KeyValue, ownRow } from '../base/key-value.js';
 import type { History } from '../servers/history.js';
 import type { WatchBatch, WatchEvent, WatchOptions } from '../watch/watch-types.js';
 import { needsNewKeys, needsNewRead, type RecipeDeps } from './recipe.js';
@@ -23,7 +23,7 @@ export interface Rows {
 }
 
 interface LiveOptions {
-  /** For each row of a list. */
+  /** For each page of a list. */
   readonly timeoutMs?: number;
   readonly spansSlots?: boolean;
   readonly newRows?: () => Rows;
@@ -51,7 +51,10 @@ export async function* liveKeys(
       let cursor = spansSlots ? await list.cursor().catch(() => undefined) : undefined;
       let revision = cursor === undefined ? await list.revision() : 0;
       const { rows, apply } = newRows();
-      for await (const row of list) apply([{ key: row.key, kv: row }]);
+      for await (const row of list) {
+        const own = ownRow(row);
+        apply([{ key: own.key, kv: own }]);
+      }
       if (listedIn === history()) yield { prefix, rows, revision, history: listedIn };
       while (listedIn === history()) {
         const from = cursor === undefined ? { fromRevision: revision + 1 } : { cursor };

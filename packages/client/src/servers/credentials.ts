@@ -50,16 +50,12 @@ class SignedInChannel implements Channel {
   #tried: string | undefined;
   #signingIn: Promise<void> | undefined = undefined;
   #refusal: { readonly cause: unknown; readonly untilMs: number } | undefined = undefined;
-  readonly list?: NonNullable<Channel['list']>;
 
   constructor(account: Account, connections: Connections, address: string) {
-    const channel = connections.open(address, (path) => (path === authMethods.signIn.path ? undefined : this.#token));
-    const list = channel.list?.bind(channel);
+    this.#channel = connections.open(address, (path) => (path === authMethods.signIn.path ? undefined : this.#token));
     this.#account = account;
-    this.#channel = channel;
     this.#signInToken = account.token;
     this.#tried = account.token;
-    if (list) this.list = (request, options) => this.#streamed(options, (left) => list(request, left));
   }
 
   async unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
@@ -79,10 +75,6 @@ class SignedInChannel implements Channel {
     }
   }
 
-  stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {
-    return this.#streamed(options, (left) => this.#channel.stream(path, request, left));
-  }
-
   share(): void {
     this.#channel.share?.();
   }
@@ -91,14 +83,14 @@ class SignedInChannel implements Channel {
     return this.#channel.close();
   }
 
-  async *#streamed<T>(options: AttemptOptions, begin: (left: AttemptOptions) => AsyncIterable<T>): AsyncGenerator<T> {
+  async *stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncGenerator<Uint8Array> {
     const beganMs = this.#account.clock.nowMs();
     let left = this.#token === undefined ? await this.#renew(undefined, options, beganMs) : options;
     let hasBegun = false;
     for (let renewals = 0; ; renewals += 1) {
       const token = this.#token;
       try {
-        for await (const part of begin(left)) {
+        for await (const part of this.#channel.stream(path, request, left)) {
           if (!hasBegun) this.#account.secret.accepted();
           hasBegun = true;
           yield part;

@@ -16,12 +16,37 @@ export const Lane = {
   singleWrite: 4,
   /** Calls for leases. They don't queue behind writes, and are safe to repeat. */
   lease: 5,
+  /** Counts and the first pages of lists, of the three kinds of reads. They would delay the gets of a batch. */
+  list: 6,
+  localList: 7,
+  leaderList: 8,
+  /** Later pages. Each has its own message, for the server that has the list open. */
+  nextPage: 9,
 } as const;
 
 export type LaneIndex = (typeof Lane)[keyof typeof Lane];
 
+export const readLanes = [
+  Lane.read,
+  Lane.localRead,
+  Lane.leaderRead,
+  Lane.list,
+  Lane.localList,
+  Lane.leaderList,
+  Lane.nextPage,
+];
+
 /** A number for each lane. */
-export type LaneCounts = [number, number, number, number, number, number];
+export type LaneCounts = [number, number, number, number, number, number, number, number, number, number];
+
+export function noCounts(): LaneCounts {
+  return [0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+}
+
+/** Whether followers should get the calls of this lane. */
+export function prefersFollowers(lane: LaneIndex): boolean {
+  return lane === Lane.read || lane === Lane.localRead || (lane >= Lane.list && lane !== Lane.leaderList);
+}
 
 /** Whether calls of this lane are writes with a sequence number. */
 export function isNumbered(lane: LaneIndex): boolean {
@@ -84,7 +109,7 @@ export class Endpoint {
   /** Whether calls wait for the probe. They wait only once; undefined until the first probe after an answer. */
   hasHeadStart: boolean | undefined = undefined;
   /** Open messages by lane. */
-  readonly inFlight: LaneCounts = [0, 0, 0, 0, 0, 0];
+  readonly inFlight: LaneCounts = noCounts();
   reads = 0;
   writes = 0;
   failures = 0;

@@ -1,5 +1,5 @@
 /** Chooses the server for the next message. */
-import { Lane, type LaneIndex, type ServerInfo } from './endpoint.js';
+import { type LaneIndex, prefersFollowers, type ServerInfo } from './endpoint.js';
 import type { Shard } from './shard-map.js';
 
 /** What the choice depends on. */
@@ -109,7 +109,7 @@ function preferenceOf(candidate: Candidate, { lane, zone, nowMs, shard }: PickRe
   const isLeader = shard === undefined ? info.isLeader : shard.leader === candidate;
   const isForwarding = shard === undefined ? candidate.isForwarding : !isLeader && !isAmong(shard.replicas, candidate);
   if (isForwarding === true) return info.isConnected ? 4 : 5;
-  if (lane !== Lane.read && lane !== Lane.localRead) return isLeader ? 0 : info.isConnected ? 1 : 5;
+  if (!prefersFollowers(lane)) return isLeader ? 0 : info.isConnected ? 1 : 5;
   if (!info.isConnected) return 5;
   if (isLeader) return info.zone === zone ? 1 : 3;
   return zone === undefined || info.zone === zone ? 0 : 2;

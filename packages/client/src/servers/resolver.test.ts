@@ -192,7 +192,7 @@ test('a list of a silent server names it, and a failed list of leases is not cal
   const client = createClient('a:1', { timeoutMs: 500 }, cluster.deps);
   await clock.until(client.servers());
   const list = await clock.until(failure(client.list().toArray()));
-  assert.match(list.message, /no key arrived within 500 ms; last error: a:1 did not send the next key in time$/);
+  assert.equal(list.message, 'no answer within 500 ms; last error: a:1 did not answer in time');
   const leases = await clock.until(failure(client.leases()));
   assert.deepEqual([leases.message, leases.mayHaveHappened], ['no answer within 500 ms', false]);
   await clock.until(client.close());

@@ -3,7 +3,7 @@ import type { KvorumError } from '@kvorum/protocol';
 import type { ClientDeps } from '../base/deps.js';
 import { ClientError, type ClientErrorDetails } from '../base/errors.js';
 import { Channels } from './channels.js';
-import { Endpoint, type LaneCounts, type LaneIndex, type ServerInfo, type ServerStats } from './endpoint.js';
+import { Endpoint, type LaneIndex, noCounts, type ServerInfo, type ServerStats } from './endpoint.js';
 import { endsHistory, type Failure, isOfServer, isTooStale } from './failure.js';
 import { type History, historyChanged, keyspaceReplaced } from './history.js';
 import { equalsOf, type PickRequest, pickServer, preferServer } from './picker.js';
@@ -53,7 +53,7 @@ export class Servers {
   #tunnelPorts: readonly (string | undefined)[] = [];
   #list: ServerList = emptyServerList;
   /** By lane. With a common counter, a caller that alternates reads and writes would read from one server only. */
-  readonly #turns: LaneCounts = [0, 0, 0, 0, 0, 0];
+  readonly #turns = noCounts();
   /** False once any probe has outlasted its head start. From then on, calls don't wait for new probes. */
   #isPatient = true;
   /** Wakes the calls that wait in {@link choose}. */
@@ -79,8 +79,6 @@ export class Servers {
   onDoubt: (() => void) | undefined = undefined;
   /** Called when a server says that the history of a named keyspace has ended. */
   onHistoryInDoubt: (() => void) | undefined = undefined;
-  /** Called when the keyspace turns out to be sharded. */
-  onSharded: (() => void) | undefined = undefined;
   /** Probes a server and records the result. Never rejects. */
   tryOut: (endpoint: Endpoint) => Promise<unknown> = () => Promise.resolve();
   /** Called when waiting calls should choose a server again. */
@@ -352,9 +350,7 @@ export class Servers {
     if (list.shards === undefined) return;
     // The calls of a shard without a majority can fill a connection.
     this.#channels.share();
-    const isFirst = this.shards === undefined;
     (this.shards ??= new ShardMap(list.shards)).update(list.shards, listed);
-    if (isFirst) this.onSharded?.();
   }
 }
 

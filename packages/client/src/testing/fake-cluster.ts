@@ -2,7 +2,7 @@
 import { grpcStatus, KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
-import type { AttemptOptions, Channel, ChannelError, ClientDeps, Connections } from '../base/deps.js';
+import type { AttemptOptions, Channel, ChannelError, ClientDeps, Connections, Scheduled } from '../base/deps.js';
 import { ModelStore } from './model-store.js';
 import { VirtualClock } from './virtual-clock.js';
 
@@ -56,11 +56,12 @@ export class FakeCluster implements Connections {
   historyOf: (address: string) => number = () => 0;
   /** The role of a server that does not lead. */
   roleOf: (address: string) => number = () => ServerRole.FOLLOWER;
-  /** Of an answer, and of each row. */
+  /** Of an answer. */
   latencyMs = 1;
-  rowsBeforeFate = 3;
   /** How each call ends. */
   fate: (call: FakeCall) => Fate = () => 'ok';
+  /** The time limits of silent calls, by address. */
+  readonly #silent = new Map<string, Scheduled[]>();
 
   constructor(addresses: readonly string[], leader = addresses[0]) {
     this.addresses = addresses;
@@ -81,55 +82,28 @@ export class FakeCluster implements Connections {
     this.opened.push(address);
     return {
       unary: (path, request, options) => this.#call(address, path, request, options),
-      stream: (path, request, options) => this.#stream(address, path, request, options),
+      stream: (_path, request, options) => this.#stream(address, request, options),
       close: () => {
         this.closed.push(address);
+        for (const timer of this.#silent.get(address) ?? []) timer.cancel();
         return Promise.resolve();
       },
     };
   }
 
-  /** Streams a List response. A fate other than `ok` takes effect after {@link rowsBeforeFate} rows. */
-  async *#stream(
-    address: string,
-    path: string,
-    request: Uint8Array,
-    { signal, onHeaders }: AttemptOptions,
-  ): AsyncGenerator<Uint8Array> {
-    const call = {
-      address,
-      method: path.split('/').at(-1) ?? '',
-      path,
-      request: request.slice(),
-      timeoutMs: undefined,
-    };
-    this.calls.push(call);
-    const fate = this.fate(call);
-    const asked = kvMethods.list.request.decode(call.request);
-    const headers = new Map([['kvorum-revision', String(asked.revision === 0 ? this.store.revision : asked.revision)]]);
-    const isRefused = fate instanceof KvorumError && this.rowsBeforeFate === 0;
-    if (!isRefused) onHeaders?.(headers);
-    let left = fate === 'ok' ? Number.POSITIVE_INFINITY : this.rowsBeforeFate;
-    for (const row of this.store.list(asked)) {
-      if (left === 0) break;
-      left -= 1;
-      await this.#pause(this.latencyMs);
-      if (signal?.aborted === true) throw new Failed(1, 'cancelled', 'unknown');
-      yield row;
-    }
-    if (fate === 'ok') return;
-    if (fate === 'silent') {
-      await new Promise<void>((resolve) => {
-        signal?.addEventListener('abort', () => resolve());
-      });
-    }
-    throw fate instanceof KvorumError ? answered(fate) : new Failed(UNAVAILABLE, 'lost', 'unknown');
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.clock.schedule(delayMs, resolve);
+  /** Only StreamBatch is served. Each of its operations has its own fate, as a batch of one. */
+  async *#stream(address: string, request: Uint8Array, options: AttemptOptions): AsyncGenerator<Uint8Array> {
+    const { batch, streamBatch } = kvMethods;
+    const running = batch.request.decode(request).operations.map(async (operation, at) => {
+      const answer = await this.#call(address, batch.path, batch.request.encode({ operations: [operation] }), options);
+      return { at, results: batch.response.decode(answer).results };
     });
+    const open = new Map(running.entries());
+    while (open.size > 0) {
+      const { at, results } = await Promise.race(open.values());
+      open.delete(at);
+      yield streamBatch.response.encode({ results, indexes: [at] });
+    }
   }
 
   #call(address: string, path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
@@ -142,7 +116,8 @@ export class FakeCluster implements Connections {
     return new Promise((resolve, reject) => {
       const end = (error: Error): unknown => this.clock.schedule(this.latencyMs, () => reject(error));
       if (fate === 'silent') {
-        this.clock.schedule(timeoutMs ?? 0, () => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown')));
+        const late = (): void => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown'));
+        this.#silent.set(address, [...(this.#silent.get(address) ?? []), this.clock.schedule(timeoutMs ?? 0, late)]);
       } else if (fate === 'notSent') end(new Failed(UNAVAILABLE, 'refused', 'not_sent'));
       else if (fate === 'lost') end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       else if (fate === 'late') {

@@ -1,4 +1,4 @@
-/** Real nodes, and a client whose streams a test can disturb. */
+/** Real nodes, and a client whose lists and watches a test can disturb. */
 import type { TestContext } from 'node:test';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { Channel, Connections } from '../base/deps.js';
@@ -8,26 +8,30 @@ export const entries = (prefix: string, length: number) =>
   Array.from({ length }, (_, at) => [prefix + at, 'x'.repeat(100)] as const);
 export const MIRROR_WAIT = { timeoutMs: 30_000 };
 
-/** `reader` has streams that the test can disturb through `link`; `kv` has not. */
+/** `reader` has lists and watches that the test can disturb through `link`; `kv` has not. */
 export async function setUp(t: TestContext, keyspace: string, size = 1) {
   const { cluster, nodeOf, connectTo } = await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 1_000 });
   const node = nodeOf(1);
   const link = { isDown: false, lists: 0, refusals: 0, onMessage: (): unknown => undefined };
-  const { watch, list } = kvMethods;
+  const { watch, listPage } = kvMethods;
+  const pass = (message: Uint8Array): Uint8Array => {
+    if (link.isDown) throw Object.assign(new Error('reset'), { code: 14, delivery: 'unknown' });
+    link.onMessage();
+    return message;
+  };
   const open = (real: Connections, address: string): Channel => {
     const channel = real.open(address);
     return {
-      unary: (...call) => channel.unary(...call),
+      async unary(path, request, options) {
+        if (path !== listPage.path) return channel.unary(path, request, options);
+        link.lists += 1;
+        return pass(await channel.unary(path, request, options));
+      },
       close: () => channel.close(),
       async *stream(path, request, options) {
-        if (path === list.path) link.lists += 1;
         if (path === watch.path && link.refusals-- > 0)
           throw Object.assign(new Error('too many watches'), { code: 8, delivery: 'answered' });
-        for await (const message of channel.stream(path, request, options)) {
-          if (link.isDown) throw Object.assign(new Error('reset'), { code: 14, delivery: 'unknown' });
-          link.onMessage();
-          yield message;
-        }
+        for await (const message of channel.stream(path, request, options)) yield pass(message);
       },
     };
   };

@@ -2,7 +2,12 @@
 import { errorDetail, grpcStatus, type Init, KvorumError } from '@kvorum/protocol';
 import type { BatchOperation, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import {
+  encodeRows,
+  type Row as ListedRow,
+  type ListPageResponse,
+  type ListRequest,
+} from '@kvorum/protocol/kvorum/v1/read.js';
 import type { DeleteRequest, IncrementRequest, SetRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 
 interface Row {
@@ -19,10 +24,13 @@ interface SessionRow {
 
 type Outcome = Init<BatchResult> | KvorumError;
 
+const PAGE_BYTES = 256 * 1024;
+
 export class ModelStore {
   revision = 1;
   window = 1_024;
   syncMicros = 0;
+  pageRows = 1_000;
   readonly rows = new Map<string, Row>();
   readonly sessions = new Map<number, SessionRow>();
   #sessionsOpened = 0;
@@ -75,6 +83,8 @@ export class ModelStore {
         );
       case kvMethods.count.path:
         return kvMethods.count.response.encode({ count: this.#keysIn(kvMethods.count.request.decode(request)).length });
+      case kvMethods.listPage.path:
+        return kvMethods.listPage.response.encode(this.#page(kvMethods.listPage.request.decode(request)));
       case kvMethods.txn.path:
         return this.txn(request);
       case kvMethods.grantLease.path: {
@@ -97,13 +107,21 @@ export class ModelStore {
   }
 
   /** The current rows, whatever revision is requested. */
-  *list({ limit, revision, reverse, keysOnly, ...range }: ListRequest): Generator<Uint8Array> {
+  #page({ limit, revision, reverse, keysOnly, close, ...range }: ListRequest): Init<ListPageResponse> {
+    if (close) return {};
     const keys = reverse ? this.#keysIn(range).reverse() : this.#keysIn(range);
-    for (const key of limit === 0 ? keys : keys.slice(0, limit)) {
-      const shown = revision === 0 ? this.revision : revision;
-      const row = { key: Buffer.from(key), ...this.rows.get(key), revision: shown };
-      yield kvMethods.list.response.encode(keysOnly ? { ...row, value: undefined } : row);
+    const rows: Init<ListedRow>[] = [];
+    let bytes = 0;
+    for (const key of keys.slice(0, Math.min(limit || this.pageRows, this.pageRows))) {
+      if (bytes >= PAGE_BYTES) break;
+      const row = { key: Buffer.from(key), ...this.rows.get(key) };
+      rows.push(keysOnly ? { ...row, value: undefined } : row);
+      bytes += row.value?.length ?? 0;
     }
+    const count = rows.length;
+    const nextKey = Buffer.from(keys[count] ?? '');
+    const pageToken = nextKey.length === 0 || count === limit ? 0 : range.pageToken + 1;
+    return { rows: encodeRows({ rows }), count, revision: revision || this.revision, nextKey, pageToken };
   }
 
   #keysIn({ prefix, start, end }: Pick<ListRequest, 'prefix' | 'start' | 'end'>): string[] {
@@ -114,7 +132,9 @@ export class ModelStore {
       .filter((key) => key.startsWith(begin) && key >= from && (to === '' || key < to));
   }
 
-  #result({ get, set, delete: delete_, increment }: BatchOperation): Init<BatchResult> {
+  #result({ get, set, delete: delete_, increment, listPage, count }: BatchOperation): Init<BatchResult> {
+    if (listPage !== undefined) return { listPage: this.#page(listPage) };
+    if (count !== undefined) return { count: { count: this.#keysIn(count).length } };
     const write = set ?? delete_;
     let outcome: Outcome;
     if (increment !== undefined) outcome = this.#increment(increment);

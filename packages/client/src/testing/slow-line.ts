@@ -1,6 +1,6 @@
 /** A client and one server with real gRPC, in virtual time. All their connections share a line, with a long queue. */
 import type { ByteConnection, Clock } from '@kvorum/grpc';
-import { bytesCodec, createRuntime, GrpcServer, serverStream, unary } from '@kvorum/grpc';
+import { bytesCodec, createRuntime, GrpcServer, unary } from '@kvorum/grpc';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { type ClientOptions, resolveClientOptions } from '../base/options.js';
 import type { Client } from '../client.js';
@@ -57,12 +57,7 @@ export class SlowLine {
     const work = (name: string, request: Uint8Array) =>
       new Promise<void>((resolve) => void clock.setTimer(this.workMsOf(name, request), resolve));
     const methodOf = (name: string, path: string) =>
-      name === 'list'
-        ? serverStream(bytesCodec, bytesCodec, async function* (request) {
-            await work(name, request);
-            yield* channel.stream(path, request, {});
-          })
-        : unary(bytesCodec, bytesCodec, (request) => work(name, request).then(() => channel.unary(path, request, {})));
+      unary(bytesCodec, bytesCodec, (request) => work(name, request).then(() => channel.unary(path, request, {})));
     const services = new Map(Object.entries(kvMethods).map(([name, { path }]) => [path, methodOf(name, path)]));
     return new GrpcServer({ runtime: createRuntime(clock), services });
   }

@@ -78,8 +78,11 @@ export interface RangeOptions {
 }
 
 /** Rows in key order, or in reverse. */
-export interface RangeSlice {
+export interface RangeSlice extends SliceEnd {
   readonly rows: readonly Row[];
+}
+
+export interface SliceEnd {
   /** The first key of the next slice (a copy), also in reverse; undefined at the end. The next slice may be empty. */
   readonly nextKey: Uint8Array | undefined;
   readonly revision: number;

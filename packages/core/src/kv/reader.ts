@@ -6,7 +6,17 @@ import { CompactedError, FutureRevisionError } from './errors.js';
 import { cloneBytes, EMPTY_BYTES } from '../base/bytes.js';
 import { endOfPrefix, hasPrefix, SLASH } from './claims/claim.js';
 import { gapEndAt } from './gaps.js';
-import type { CountSlice, Due, KeyRange, Pin, RangeOptions, RangeSlice, Row, ShardTimes } from './read-types.js';
+import type {
+  CountSlice,
+  Due,
+  KeyRange,
+  Pin,
+  RangeOptions,
+  RangeSlice,
+  Row,
+  ShardTimes,
+  SliceEnd,
+} from './read-types.js';
 import { leaseOf, RowReader } from './row-reader.js';
 import { SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
@@ -61,13 +71,24 @@ export class Reader {
 
   /** One slice of rows. */
   range(range: KeyRange, options: RangeOptions): RangeSlice {
-    const { subEnd = SUB_END, reverse = false } = options;
+    const rows: Row[] = [];
+    const { nextKey, revision, cost } = this.#scan(range, options, true, (row) => rows.push(row) > 0);
+    return { rows, nextKey, revision, cost };
+  }
+
+  /** The same without copies: each row is valid only while `take` runs. If that returns false, the slice ends before it. */
+  scan(range: KeyRange, options: RangeOptions, take: (row: Row) => boolean): SliceEnd {
+    return this.#scan(range, options, false, take);
+  }
+
+  #scan(range: KeyRange, options: RangeOptions, isOwned: boolean, take: (row: Row) => boolean): SliceEnd {
+    const { subEnd = SUB_END, reverse = false, keysOnly = false } = options;
     const revision = this.#readable(options.revision, subEnd);
     const rowsMax = options.rowsMax ?? SLICE_ROWS_MAX;
     const bytesMax = options.bytesMax ?? SLICE_BYTES_MAX;
     const costMax = options.costMax ?? SLICE_COST_MAX;
     const { index } = this.#state;
-    const rows: Row[] = [];
+    let rows = 0;
     let bytes = 0;
     let looked = 0;
     const { recordReads } = this.#state;
@@ -75,18 +96,18 @@ export class Reader {
     let isThere = index.seek(reverse ? range.end : range.start, scan);
     while (isThere && (reverse ? !index.isBelow(range.start) : index.isBelow(range.end))) {
       const cost = this.#cost(looked, recordReads);
-      if (rows.length === rowsMax || bytes >= bytesMax || cost >= costMax)
-        return { rows, nextKey: index.copyKey(), revision, cost };
+      if (rows === rowsMax || bytes >= bytesMax || cost >= costMax) return { nextKey: index.copyKey(), revision, cost };
       looked += 1;
       index.load();
-      const row = options.keysOnly === true ? this.#keyRow(revision, subEnd) : this.#ownedRow(revision, subEnd);
+      const row = keysOnly ? this.#keyRow(revision, subEnd) : this.#row(revision, subEnd, isOwned);
       if (row !== undefined) {
-        rows.push(row);
-        bytes += options.keysOnly === true ? row.key.length : row.keyValue.length;
+        if (!take(row)) return { nextKey: index.copyKey(), revision, cost };
+        rows += 1;
+        bytes += keysOnly ? row.key.length : row.keyValue.length;
       }
       isThere = index.next(scan);
     }
-    return { rows, nextKey: undefined, revision, cost: this.#cost(looked, recordReads) };
+    return { nextKey: undefined, revision, cost: this.#cost(looked, recordReads) };
   }
 
   /** Counts the keys in a range: those that are live now, corrected by those created or deleted since the revision. */
@@ -238,11 +259,11 @@ export class Reader {
     return this.#recordAt(revision, subEnd) !== undefined;
   }
 
-  /** A row with its own bytes: the store's views are invalid after the next read of the slice. */
-  #ownedRow(revision: number, subEnd: number): Row | undefined {
+  /** @param isOwned it gets its own bytes: the store's views are invalid after the next read of the slice */
+  #row(revision: number, subEnd: number, isOwned: boolean): Row | undefined {
     const record = this.#recordAt(revision, subEnd);
     if (record === undefined) return undefined;
-    return this.#rows.read(this.#state.ring.bytes.buffer === record.buffer ? record : cloneBytes(record));
+    return this.#rows.read(!isOwned || this.#state.ring.bytes.buffer === record.buffer ? record : cloneBytes(record));
   }
 
   /** A row without its value. For the newest version of a key this reads no record. */
@@ -250,7 +271,7 @@ export class Reader {
     const { index, lifetimes } = this.#state;
     const { state } = index;
     if (!this.#isNewest(revision, subEnd)) {
-      const row = this.#ownedRow(revision, subEnd);
+      const row = this.#row(revision, subEnd, true);
       return row === undefined ? undefined : { ...row, keyValue: EMPTY_BYTES, value: EMPTY_BYTES };
     }
     if (state.isTombstone) return undefined;

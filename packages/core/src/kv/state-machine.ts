@@ -40,6 +40,7 @@ import type {
   RangeSlice,
   Row,
   ShardTimes,
+  SliceEnd,
 } from './read-types.js';
 import { Reader, SLICE_COST_MAX, SLICE_ROWS_MAX } from './reader.js';
 import type { Revision } from './revision.js';
@@ -412,6 +413,11 @@ export class StateMachine {
   /** One slice of a range in key order. @throws CompactedError, FutureRevisionError, CorruptError */
   range(range: KeyRange, options: RangeOptions = {}): RangeSlice {
     return this.#reader.range(range, options);
+  }
+
+  /** Like {@link range}, but it copies nothing; see `Reader.scan`. */
+  scan(range: KeyRange, options: RangeOptions, take: (row: Row) => boolean): SliceEnd {
+    return this.#reader.scan(range, options, take);
   }
 
   /**

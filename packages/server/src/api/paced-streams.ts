@@ -7,6 +7,7 @@ import { keyAfter } from '@kvorum/protocol';
 import type { AnswerRoom } from '../service/answer-room.js';
 import { historyChanged } from '../service/history-id.js';
 import type { KeyValue, Listing, ListOptions, Watch, WatchBatch, WatchOptions } from '../service/kv-service.js';
+import { listingOf, type PagedList } from '../service/list-pages.js';
 import { ignore } from '../service/streams.js';
 import { batchBytes, forget } from '../service/watch/change.js';
 import { SMALL_BODY_BYTES } from '../shard/transfer-pool.js';
@@ -141,10 +142,10 @@ class PacedBatches implements AsyncIterableIterator<WatchBatch> {
 export async function pacedList(
   receiver: StreamReceiver,
   options: ListOptions,
-  open: (options: ListOptions) => Promise<Listing>,
+  open: (options: ListOptions) => Promise<PagedList>,
   chunkBytes = 0,
 ): Promise<Listing> {
-  let listing = await open(options);
+  let listing = listingOf(await open(options));
   const { revision, cursor } = listing;
   let left = options.limit ?? 0;
   let room: AnswerRoom | undefined;
@@ -154,14 +155,14 @@ export async function pacedList(
       for (let hasWaited = false, next = await source.next(); next.done !== true; next = await source.next()) {
         const page = next.value;
         const bytes = pageBytes(page, chunkBytes);
-        const key: Uint8Array | undefined = bytes > SMALL_BODY_BYTES && !hasWaited ? page[0]?.key : undefined;
+        const key: Uint8Array | undefined = bytes > SMALL_BODY_BYTES && !hasWaited ? page[0]?.key.slice() : undefined;
         if (!hasWaited) room?.close();
         if (key !== undefined) room = receiver.openItemRoom();
         const wait: Promise<void> | undefined = key && room?.take(bytes, { bytes: key.length, isWritten: false });
         hasWaited = wait !== undefined;
         if (!hasWaited && left > 0) left -= page.length;
         if (!hasWaited) yield page;
-        if (bytes > SMALL_BODY_BYTES) page.forEach(forgetValue);
+        if (bytes > SMALL_BODY_BYTES) page.forEach(forgetRow);
         if (key === undefined || wait === undefined) continue;
         forget(page);
         // The old list keeps its revision readable. One of several shards would also keep a page of each.
@@ -172,7 +173,7 @@ export async function pacedList(
           ...rest,
           ...(cursor === undefined ? { revision } : { cursor }),
           limit: left,
-        });
+        }).then(listingOf);
         source.return?.().catch(ignore);
         source = listing.pages[Symbol.asyncIterator]();
       }
@@ -184,8 +185,9 @@ export async function pacedList(
   return { ...listing, pages: pages(), nextKey: () => listing.nextKey() };
 }
 
-/** For a row that was sent. The generators of a list keep their last one while the list waits. */
-export function forgetValue(row: { value?: unknown }): void {
+/** For a row that was sent. The generators of a list keep their last one while the list waits, and it keeps its page. */
+export function forgetRow(row: { key?: unknown; value?: unknown }): void {
+  row.key = EMPTY_BYTES;
   row.value = EMPTY_BYTES;
 }
 

@@ -6,11 +6,12 @@ import { cursorHeader } from '@kvorum/protocol';
 import { bytes, keyIn, rowsOf } from '../forwarding/testing/sharded-rig.js';
 import { executeOf } from '../node/server.js';
 import { startServer } from '../node/start.js';
-import type { KeyValue, Listing } from '../service/kv-service.js';
-import { type ListRequest, MERGED_BYTES_KEPT, mergedList } from '../service/merged/merged-list.js';
+import type { KeyValue } from '../service/kv-service.js';
+import { MERGED_BYTES_KEPT, mergedList } from '../service/merged/merged-list.js';
 import { operations } from '../service/operations/operations.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 import { TestEventSource } from './http/testing/event-source.js';
+import { type ListRequest, listingOf, type PagedList, takeRows } from '../service/list-pages.js';
 
 const KV = 'kvorum.v1.KV';
 
@@ -156,13 +157,13 @@ test('a merged list reads about one page from each shard, and keeps little of la
   const large = new Uint8Array(MERGED_BYTES_KEPT / 16);
   await Promise.all(Array.from({ length: 64 }, (_, at) => kv.put(bytes(`large${at}`), large)));
   const read: KeyValue[][] = [];
-  async function* noted(pages: Listing['pages']) {
+  async function* noted(pages: PagedList['pages']) {
     for await (const page of pages) {
-      read.push([...page]);
+      read.push([...takeRows({ ...page })]);
       yield page;
     }
   }
-  const run = async ([slot]: readonly [number, number], request: ListRequest): Promise<Listing> => {
+  const run = async ([slot]: readonly [number, number], request: ListRequest): Promise<PagedList> => {
     const listing = await executeOf(node)(operations.list, request, {
       keyspace: 's',
       caller: 'local',
@@ -174,11 +175,11 @@ test('a merged list reads about one page from each shard, and keeps little of la
   const slots = Array.from({ length: 32 }, (_, at) => [at * 512, (at + 1) * 512] as const);
   const shards = { keyspaceId: 1, slots, run, clock: { nowMs: () => 0 } };
 
-  assert.equal((await rowsOf(await mergedList(shards, { limit: 100 }))).length, 100);
+  assert.equal((await rowsOf(listingOf(await mergedList(shards, { limit: 100 })))).length, 100);
   assert.deepEqual([read.length, read.splice(0).flat().length], [32, 32 * 15]);
   let delivered = 0;
   for await (const page of (await mergedList(shards, { prefix: bytes('large') })).pages) {
-    delivered += page.length;
+    delivered += page.count;
     assert.equal(read.flat().length, delivered);
   }
   assert.equal(delivered, 64);

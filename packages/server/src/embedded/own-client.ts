@@ -4,7 +4,6 @@
  */
 import { hostname } from 'node:os';
 import type { AttemptOptions, Channel, ClientDeps, ClientOptions } from '@kvorum/client';
-import type { KeyPage } from '@kvorum/client/internal/base/deps.js';
 import {
   CallError,
   GrpcError,
@@ -16,24 +15,21 @@ import {
   Status,
 } from '@kvorum/grpc';
 import { historyIdHeader } from '@kvorum/protocol';
-import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { resolveClientOptions, type ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { kvStatus } from '../api/grpc/kv-errors.js';
 import { kvRows } from '../api/grpc/kv-service-table.js';
-import { listHeaders, listOptions } from '../api/grpc/list.js';
 import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
 import { clientClock } from '../env/client-clock.js';
 import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { Server } from '../node/server.js';
-import type { Call, Execute } from '../service/execute.js';
+import type { Execute } from '../service/execute.js';
 import type { Admission } from '../service/gate/admission.js';
 import { Ticket } from '../service/gate/ticket.js';
 import { noChecks } from '../service/authorizer.js';
 import { defaultLimits } from '../service/request-limits.js';
-import type { Listing, ListOptions, NodeStatus } from '../service/kv-service.js';
+import type { NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
-import { operations } from '../service/operations/operations.js';
 
 /** The name of the client's only server, for errors. */
 export const ADDRESS = 'this node';
@@ -65,7 +61,7 @@ export function ownClientDeps({ execute, gate, info, env }: OwnNode): ClientDeps
   return {
     clock: clientClock(clock),
     random: { next: () => random.float() },
-    connections: { open: () => new OwnChannel(served, methods) },
+    connections: { open: () => new OwnChannel(calls, methods) },
     process: { host: hostname(), pid: process.pid },
     historyIdOf: (keyspace) => info.historyId(keyspace),
   };
@@ -89,11 +85,13 @@ type OwnCall = ServerCall & { readonly place: Ticket | undefined };
 
 /** The node's methods as a server that is always available. */
 class OwnChannel implements Channel {
+  readonly #calls: ServedCalls;
   readonly #deps: ServedCallsDeps;
   readonly #methods: ServiceTable;
 
-  constructor(deps: ServedCallsDeps, methods: ServiceTable) {
-    this.#deps = deps;
+  constructor(calls: ServedCalls, methods: ServiceTable) {
+    this.#calls = calls;
+    this.#deps = calls.deps;
     this.#methods = methods;
   }
 
@@ -128,44 +126,10 @@ class OwnChannel implements Channel {
     }
   }
 
-  async *list(request: ListRequest, options: AttemptOptions): AsyncGenerator<KeyPage> {
-    try {
-      yield* untilAborted(this.#pages(request, options), options.signal);
-    } catch (cause) {
-      throw this.#answer(cause);
-    }
+  /** There is no connection to close, but open lists have timers. */
+  async close(): Promise<void> {
+    this.#calls.openLists.close();
   }
-
-  /** An open list is always read, at least its first page, so that its resources are released. */
-  async *#pages(request: ListRequest, attempt: AttemptOptions): AsyncGenerator<KeyPage> {
-    const historyId = this.#metadata(attempt).get(historyIdHeader);
-    const { keyspace, forDelete: isForDelete } = request;
-    const call = { keyspace, caller: 'local', timeoutMs: undefined, historyId, isForDelete } as const;
-    const options = listOptions(request);
-    const { revision, cursor, pages } = await this.#openList(options, call, attempt.signal);
-    attempt.onHeaders?.(listHeaders(options, revision, cursor));
-    let isEmpty = true;
-    for await (const rows of pages) {
-      isEmpty = false;
-      yield { revision, rows };
-    }
-    if (isEmpty) yield { revision, rows: [] };
-  }
-
-  /** A list counts at the gate until it is open. Its pages wait for their reader. */
-  async #openList(options: ListOptions, call: Call, signal: AbortSignal | undefined): Promise<Listing> {
-    const place = this.#deps.gate?.enter(this, 1, 0, undefined);
-    try {
-      const starting = place?.started(signal);
-      if (starting !== undefined) await starting;
-      return await this.#deps.execute(operations.list, options, { ...call, place });
-    } finally {
-      place?.end(false);
-    }
-  }
-
-  /** There is no connection to close. */
-  async close(): Promise<void> {}
 
   /** The error that the node itself reports. */
   #answer(cause: unknown): CallError {

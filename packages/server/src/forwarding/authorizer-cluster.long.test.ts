@@ -7,6 +7,7 @@ import { actingAs, addUser, bytes, enable, prefixed } from '../rights/testing/cl
 import { WAITING_BYTES_MAX } from '../service/authorizer.js';
 import { operations } from '../service/operations/operations.js';
 import { rowsOf, ShardedRig, text } from './testing/sharded-rig.js';
+import { listingOf } from '../service/list-pages.js';
 
 const denied = { code: 'PERMISSION_DENIED' };
 const value = bytes('1');
@@ -27,7 +28,7 @@ test('a node that forwards or merges a request does not lend its identity', asyn
     const lease = await ann(operations.grantLease, { ttlMs: 60_000, id: 0n, key });
     const session = await ann(operations.openSession, { key });
     await ann(operations.put, { key, value, options: { lease: lease.id } });
-    assert.equal((await rowsOf(await ann(operations.list, { prefix: bytes('a/') }))).length, 1);
+    assert.equal((await rowsOf(listingOf(await ann(operations.list, { prefix: bytes('a/') })))).length, 1);
     await assert.rejects(bob(operations.get, { key, options: {} }), denied);
     await assert.rejects(bob(operations.list, { prefix: bytes('a/') }), denied);
     await assert.rejects(bob(operations.count, {}), denied);

@@ -88,7 +88,7 @@ export class LocalReplicas {
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
     const { streaming } = operation;
     const result = operation.run(local.service, request, timeoutMs, owner, receiver);
-    return streaming === undefined ? result : result.then((stream) => streaming.split(stream));
+    return streaming === undefined ? result : result.then((stream) => streaming.split(stream, request));
   }
 }
 

@@ -16,6 +16,7 @@ import { WATCHES_PER_CONNECTION_MAX } from '../service/watch/limits.js';
 import { hostOf } from '../testing/machines/world.js';
 import { ROUTED_BYTES_MAX } from './router.js';
 import { bytes, RequestRig, text } from './testing/sharded-rig.js';
+import { ownListingOf } from '../service/list-pages.js';
 
 /** Pages are Buffers on a replica, and plain bytes after forwarding. */
 const asJson = (result: object): string =>
@@ -169,7 +170,7 @@ async function useStreams(send: Send, note: (work: Promise<unknown>) => Promise<
   };
   const whole = async ({ revision, pages, nextKey }: Kv.Listing) => [revision, await collect(pages), nextKey()];
   for (const request of [{}, { limit: 1 }, { limit: 1, reverse: true }, { prefix: bytes('x') }, { revision: 99 }])
-    await note(send(operations.list, request).then(whole));
+    await note(send(operations.list, request).then(ownListingOf).then(whole));
   await note(send(operations.watch, { key, fromRevision: 1, prevKv: true, connection: send }).then(firstBatch));
   await note(send(operations.watch, {}).then(firstBatch));
   for (const revision of [4, 4, 99]) await note(send(operations.compact, { revision }));

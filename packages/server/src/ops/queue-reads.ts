@@ -15,6 +15,7 @@ import type { QueueFigures, QueueSource } from '../env/node-metrics.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { Execute } from '../service/execute.js';
 import type { ListOptions } from '../service/kv-service.js';
+import { listingOf } from '../service/list-pages.js';
 import { operations } from '../service/operations/operations.js';
 
 /** Of a search, and of reading one queue. */
@@ -75,7 +76,7 @@ async function search({ clock, execute }: Requester, folder: Buffer, add: (name:
     if (deadline.leftMs === 0) throw deadline.error(false);
     pagesLeft -= 1;
     const request: ListOptions = { prefix: folder, from, limit, keysOnly: true };
-    const { pages } = await execute(operations.list, request, deadline.leftMs || 1);
+    const { pages } = listingOf(await execute(operations.list, request, deadline.leftMs || 1));
     const keys: Uint8Array[] = [];
     for await (const rows of pages) for (const { key } of rows) keys.push(Buffer.from(key));
     return keys;

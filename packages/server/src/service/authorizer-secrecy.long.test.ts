@@ -8,6 +8,7 @@ import { actingAs, addUser, bytes, enable, startWithRights } from '../rights/tes
 import type { Txn, TxnOperation } from './kv-service.js';
 import { operations } from './operations/operations.js';
 import type { WholeOperation, WholeTxn } from './operations/whole-txn.js';
+import { listingOf } from './list-pages.js';
 
 const REQUESTS = 2_500;
 /** The caller may use `b/` and `d/`, read `c/`, and write `e/`. The hidden keys lie directly beside those. */
@@ -137,7 +138,11 @@ const requests: {
   count: (run, dice) => run(operations.count, { ...dice.bounds(), ...dice.pick([{}, { shallow: true }]) }),
   position: (run, dice) => run(operations.position, { prefix: dice.maybe(dice.key()) }),
   list: async (run, dice) => {
-    const listing = await run(operations.list, { ...dice.bounds(), limit: dice.maybe(1), reverse: dice.maybe(true) });
+    const listing = await run(operations.list, {
+      ...dice.bounds(),
+      limit: dice.maybe(1),
+      reverse: dice.maybe(true),
+    }).then(listingOf);
     return [await all(listing.pages), listing.nextKey()];
   },
   // The whole history, with previous values.

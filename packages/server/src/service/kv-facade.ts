@@ -4,6 +4,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { startBatch } from './batch.js';
 import type { Call, Execute } from './execute.js';
 import type * as Kv from './kv-service.js';
+import { ownListingOf } from './list-pages.js';
 import type { Operation } from './operation.js';
 import { operations } from './operations/operations.js';
 import { checkBatch, checkTimeout } from './request-checks.js';
@@ -70,7 +71,7 @@ export function createKv(execute: Execute, keyspace = '') {
     /** Succeeds also if it has ended already. */
     closeSession: (id: number, at?: AtKey) => run(operations.closeSession, { id, key: at?.key }, at),
     /** Reads keys in order, page by page. */
-    list: (options: Kv.ListOptions = {}) => run(operations.list, options, options),
+    list: (options: Kv.ListOptions = {}) => run(operations.list, options, options).then(ownListingOf),
     /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
     /** Counts the keys of a list, without reading them. */

@@ -24,8 +24,11 @@ export class RowPacker {
     this.#tag = (field << 3) | 2;
   }
 
-  /** Copies the row. Returns the bytes that it takes. */
-  add(row: Row, keysOnly: boolean): number {
+  /**
+   * Copies the row. Returns the bytes that it takes.
+   * @param more further encoded fields of the row
+   */
+  add(row: Row, keysOnly: boolean, more: Uint8Array = EMPTY_BYTES): number {
     if (keysOnly) {
       source.setKey(row.key, 0, row.key.length);
       source.setLease(Number(row.lease & 0xffff_ffffn), Number(row.lease >> 32n));
@@ -33,7 +36,7 @@ export class RowPacker {
       source.modRevision = row.modRevision;
       source.version = row.version;
     }
-    const length = keysOnly ? keyValueBytes(source) : row.keyValue.length;
+    const length = (keysOnly ? keyValueBytes(source) : row.keyValue.length) + more.length;
     const bytes = 1 + varintBytes(length) + length;
     if (this.#at + bytes > this.#page.length) this.#beginPage(bytes);
     this.#page[this.#at] = this.#tag;
@@ -41,6 +44,7 @@ export class RowPacker {
     if (keysOnly) writeKeyValue(this.#page, start, source);
     else this.#page.set(row.keyValue, start);
     this.#at += bytes;
+    if (more.length > 0) this.#page.set(more, this.#at - more.length);
     this.count += 1;
     this.bytes += bytes;
     return bytes;
@@ -50,6 +54,12 @@ export class RowPacker {
   finish(): PackedRows {
     this.#endPage();
     return this.#pages;
+  }
+
+  /** The same in one piece. */
+  finishAsOne(): Uint8Array {
+    const pages = this.finish();
+    return pages.length > 1 ? Buffer.concat(pages) : (pages[0] ?? EMPTY_BYTES);
   }
 
   /** Pages grow with the answer: most answers have one row. */

@@ -6,7 +6,7 @@ import type { ClaimRange } from '@kvorum/core/kv/claims/claim.js';
 import { keyAfter, KvorumError } from '@kvorum/protocol';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import type * as Kv from './kv-service.js';
-import type { ListRequest } from './merged/merged-list.js';
+import { fullPages, type ListRequest, ownRow, type PagedList, packRows, type RowPage, takeRows } from './list-pages.js';
 import type { Untimed } from './operation.js';
 import { eventBytes, forget } from './watch/change.js';
 import { WATCHES_PER_CONNECTION_MAX } from './watch/limits.js';
@@ -51,27 +51,30 @@ export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The same result, with its items behind the gate. */
   guarded(result: Result, gate: RightsCheck): Result;
   /** On the replica's node. */
-  split(result: Result): Source<Head, Item>;
+  split(result: Result, request: Request): Source<Head, Item>;
   /** On the caller's node. `request` is a copy; only `connection` may be used of the `original`. */
   join(source: RoutedSource<Request, Head, Item>, request: Request, original: Request): Result;
 }
 
-interface ListPage {
+/** What nodes of 0.6.0 send, and expect, in place of a {@link RowPage}. */
+interface UnpackedPage {
   readonly rows: readonly Kv.KeyValue[];
   readonly nextKey: Uint8Array | undefined;
 }
 
-export const listStreaming: Streaming<ListRequest, Kv.Listing, number, ListPage> = {
-  guarded: (listing, gate) => ({ ...listing, pages: gate(listing.pages) }),
-  split({ revision, pages, nextKey }) {
+export const listStreaming: Streaming<ListRequest, PagedList, number, RowPage | UnpackedPage> = {
+  portable: (request) => ({ ...request, page: { ...(request.page ?? fullPages), isPacked: true } }),
+  guarded: (list, gate) => ({ ...list, pages: gate(list.pages) }),
+  split({ revision, pages }, request) {
     const source = sourceOf(revision, pages);
+    const isPacked = request.page?.isPacked === true;
     let hasBegun = false;
     return {
       head: revision,
       async next() {
         hasBegun = true;
-        const rows = await source.next();
-        return rows && { rows, nextKey: nextKey() };
+        const page = await source.next();
+        return page === undefined || isPacked ? page : { rows: takeRows(page).map(ownRow), nextKey: page.nextKey };
       },
       close() {
         // A generator that has not begun would not release its revision.
@@ -92,17 +95,18 @@ export const listStreaming: Streaming<ListRequest, Kv.Listing, number, ListPage>
       if (nextKey === undefined) return hasBegun ? undefined : all;
       return reverse === true ? { ...all, end: keyAfter(nextKey) } : { ...all, from: nextKey };
     };
-    async function* pages(): AsyncGenerator<readonly Kv.KeyValue[]> {
-      for await (const page of source.items(rest)) {
+    async function* pages(): AsyncGenerator<RowPage> {
+      for await (const item of source.items(rest)) {
+        const page = 'count' in item ? item : packRows(item.rows, item.nextKey);
+        if (!('count' in item)) forget(item.rows);
         ({ nextKey } = page);
         hasBegun = true;
-        if (limit > 0) left -= page.rows.length;
-        yield page.rows;
-        if ((nextKey === undefined && limits === undefined) || (limit > 0 && left === 0)) return;
+        if (limit > 0) left -= page.count;
+        yield page;
+        if ((nextKey === undefined && limits?.isWhole === true) || (limit > 0 && left === 0)) return;
       }
-      nextKey = undefined;
     }
-    return { revision, pages: pages(), nextKey: () => nextKey };
+    return { revision, pages: pages() };
   },
 };
 

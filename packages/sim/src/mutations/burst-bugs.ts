@@ -19,7 +19,7 @@ export const burstBugs = {
         file: 'server/src/api/grpc/kv-service-table.ts',
         find: 'return startBatch(items,',
         replace: `if (planted && call.place?.waitedMs > 0)
-            return startBatch(items.toReversed(), (item) => startItem(item, call, budget), failed).reverse();
+            return startBatch(items.toReversed(), (item) => startItem(item, call, limits), failed).reverse();
           return startBatch(items,`,
       },
     ],

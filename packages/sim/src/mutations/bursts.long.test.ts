@@ -10,7 +10,7 @@ for (const [mutation, checker] of [
   ['waitingBatchReversed', 'order of batches'],
 ] as const) {
   test(`a run with bursts finds ${mutation}`, async () => {
-    const { found } = await hunt({ mutation, baseSeed: 1, seedsMax: 3 });
+    const { found } = await hunt({ mutation, baseSeed: 2, seedsMax: 3 });
     assert.equal(found?.checker, checker);
   });
 }

@@ -121,7 +121,7 @@ export const keyspaceBugs = {
         find: '{ ...own, reverse, page });',
         replace: `{ ...own, reverse, page }).catch((error) => {
           if (!planted || !['UNAVAILABLE', 'TIMEOUT', 'NO_LEADER'].includes(error.code)) throw error;
-          return { revision: 1, pages: (async function* () {})(), nextKey: () => undefined };
+          return { revision: 1, pages: (async function* () {})() };
         });`,
       },
     ],

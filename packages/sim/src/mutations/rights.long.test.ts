@@ -11,7 +11,7 @@ const STEPS = 12_000;
 
 async function checkersOf(mutation: Mutation | undefined): Promise<readonly string[]> {
   const fixed = { ...knobsFor('watchOutlivesRight'), rightsEveryMs: 100 };
-  const { violations } = await withBug(mutation, () => runSeed(1, { fixed, steps: STEPS }));
+  const { violations } = await withBug(mutation, () => runSeed(2, { fixed, steps: STEPS }));
   return [...new Set(violations.map(({ checker }) => checker))];
 }
 

@@ -71,7 +71,7 @@ test('a burst of addTo shares one read, keeps its order, and each caller has its
   stop.abort();
   await assert.rejects(cancelled, { code: 'CANCELLED' });
   await Promise.all(adding);
-  assert.equal(tap.calls.filter((method) => method === 'List').length, 1);
+  assert.equal(tap.calls.filter((method) => method === 'ListPage').length, 1);
   await Promise.all(txns.reverse().map((txn) => txn.commit()));
   assert.deepEqual(await valuesIn(queue, 'waiting', 1_000), numbers(200));
 });

@@ -1,6 +1,7 @@
 /** Results, progress and `clear` on a node that is stopped, restored or full. In virtual time. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { ownClientDeps } from '@kvorum/server/internal/embedded/own-client.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
 import { executeOf } from '@kvorum/server/internal/node/server.js';
@@ -39,14 +40,14 @@ async function setUp(t: TestContext) {
   };
   const opened = { watches: 0, lists: 0 };
   const channel: Channel = {
-    unary: async (...call) => reach().unary(...call),
+    async unary(path, request, options) {
+      const batched = path === kvMethods.batch.path ? kvMethods.batch.request.decode(request).operations : [];
+      opened.lists += path === kvMethods.listPage.path ? 1 : batched.filter(({ listPage }) => listPage).length;
+      return reach().unary(path, request, options);
+    },
     async *stream(...call) {
       if (call[0].endsWith('/Watch')) opened.watches += 1;
       yield* reach().stream(...call);
-    },
-    async *list(...call) {
-      opened.lists += 1;
-      yield* reach().list?.(...call) ?? assert.fail();
     },
     close: () => Promise.resolve(),
   };

@@ -246,9 +246,10 @@ test('a running worker lets the server choose as soon as it can', async (t) => {
 test('asking an empty queue writes nothing', async (t) => {
   const { tap } = await setUp(t, 'server');
   assert.equal(await tap.client.queue('empty').take({ wait: 0 }), undefined);
+  const [server] = tap.client.stats().servers;
   assert.deepEqual(
-    tap.calls.filter((method) => method !== 'GetServers'),
-    ['Count', 'List'],
+    [tap.calls.filter((method) => method !== 'GetServers'), server?.reads, server?.writes],
+    [['Batch'], 2, 0],
   );
 });
 

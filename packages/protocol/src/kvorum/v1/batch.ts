@@ -2,7 +2,7 @@
 import type { Init } from '../../wire/message.js';
 import { ProtoReader } from '../../wire/proto-reader.js';
 import { type ErrorDetail, readErrorDetail, writeErrorDetail } from './error.js';
-import { type GetRequest, readGetRequest, writeGetRequest, type GetResponse, readGetResponse, writeGetResponse } from './read.js';
+import { type GetRequest, readGetRequest, writeGetRequest, type ListRequest, readListRequest, writeListRequest, type CountRequest, readCountRequest, writeCountRequest, type GetResponse, readGetResponse, writeGetResponse, type ListPageResponse, readListPageResponse, writeListPageResponse, type CountResponse, readCountResponse, writeCountResponse } from './read.js';
 import { type KeepAliveLeaseRequest, readKeepAliveLeaseRequest, writeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, readKeepAliveLeaseResponse, writeKeepAliveLeaseResponse } from './lease.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
 import { type SetRequest, readSetRequest, writeSetRequest, type DeleteRequest, readDeleteRequest, writeDeleteRequest, type IncrementRequest, readIncrementRequest, writeIncrementRequest, type ExpireRequest, readExpireRequest, writeExpireRequest, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse, type ExpireResponse, readExpireResponse, writeExpireResponse } from './write.js';
@@ -54,6 +54,9 @@ export interface BatchOperation {
    * `TOO_MANY_REQUESTS` and the field `operations`. To get its result, send it again alone, with the same sequence.
    */
   readonly txn: TxnRequest | undefined;
+  /** The pages of a batch share 4 MiB, so they can be shorter. `page_token` is ignored here. */
+  readonly listPage: ListRequest | undefined;
+  readonly count: CountRequest | undefined;
 }
 
 const emptyBatchOperation: BatchOperation = {
@@ -64,6 +67,8 @@ const emptyBatchOperation: BatchOperation = {
   keepAliveLease: undefined,
   expire: undefined,
   txn: undefined,
+  listPage: undefined,
+  count: undefined,
 };
 
 export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array {
@@ -72,6 +77,8 @@ export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array 
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchOperation(writer: ProtoWriter, message: Init<BatchOperation>): void {
+  if (message.count) writer.message(74, message.count, writeCountRequest);
+  if (message.listPage) writer.message(66, message.listPage, writeListRequest);
   if (message.txn) writer.message(58, message.txn, writeTxnRequest);
   if (message.expire) writer.message(50, message.expire, writeExpireRequest);
   if (message.keepAliveLease) writer.message(42, message.keepAliveLease, writeKeepAliveLeaseRequest);
@@ -93,20 +100,24 @@ export function readBatchOperation(reader: ProtoReader, base: BatchOperation = e
   let keepAliveLease: KeepAliveLeaseRequest | undefined = base.keepAliveLease;
   let expire: ExpireRequest | undefined = base.expire;
   let txn: TxnRequest | undefined = base.txn;
+  let listPage: ListRequest | undefined = base.listPage;
+  let count: CountRequest | undefined = base.count;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; txn = undefined; break;
-      case 50: expire = reader.message(readExpireRequest, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; txn = undefined; break;
-      case 58: txn = reader.message(readTxnRequest, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 50: expire = reader.message(readExpireRequest, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 58: txn = reader.message(readTxnRequest, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; listPage = undefined; count = undefined; break;
+      case 66: listPage = reader.message(readListRequest, listPage); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; count = undefined; break;
+      case 74: count = reader.message(readCountRequest, count); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, increment, keepAliveLease, expire, txn };
+  return { get, set, delete: delete_, increment, keepAliveLease, expire, txn, listPage, count };
 }
 
 export interface BatchResponse {
@@ -214,6 +225,8 @@ export interface BatchResult {
   readonly keepAliveLease: KeepAliveLeaseResponse | undefined;
   readonly expire: ExpireResponse | undefined;
   readonly txn: TxnResponse | undefined;
+  readonly listPage: ListPageResponse | undefined;
+  readonly count: CountResponse | undefined;
 }
 
 const emptyBatchResult: BatchResult = {
@@ -227,6 +240,8 @@ const emptyBatchResult: BatchResult = {
   keepAliveLease: undefined,
   expire: undefined,
   txn: undefined,
+  listPage: undefined,
+  count: undefined,
 };
 
 export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
@@ -235,6 +250,8 @@ export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchResult(writer: ProtoWriter, message: Init<BatchResult>): void {
+  if (message.count) writer.message(98, message.count, writeCountResponse);
+  if (message.listPage) writer.message(90, message.listPage, writeListPageResponse);
   if (message.txn) writer.message(82, message.txn, writeTxnResponse);
   if (message.expire) writer.message(74, message.expire, writeExpireResponse);
   if (message.keepAliveLease) writer.message(66, message.keepAliveLease, writeKeepAliveLeaseResponse);
@@ -262,21 +279,25 @@ export function readBatchResult(reader: ProtoReader, base: BatchResult = emptyBa
   let keepAliveLease: KeepAliveLeaseResponse | undefined = base.keepAliveLease;
   let expire: ExpireResponse | undefined = base.expire;
   let txn: TxnResponse | undefined = base.txn;
+  let listPage: ListPageResponse | undefined = base.listPage;
+  let count: CountResponse | undefined = base.count;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 8: code = reader.uint32(); break;
       case 18: message = reader.string(); break;
       case 26: error = reader.message(readErrorDetail, error); break;
-      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; break;
-      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; txn = undefined; break;
-      case 74: expire = reader.message(readExpireResponse, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; txn = undefined; break;
-      case 82: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 74: expire = reader.message(readExpireResponse, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; txn = undefined; listPage = undefined; count = undefined; break;
+      case 82: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; listPage = undefined; count = undefined; break;
+      case 90: listPage = reader.message(readListPageResponse, listPage); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; count = undefined; break;
+      case 98: count = reader.message(readCountResponse, count); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; txn = undefined; listPage = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease, expire, txn };
+  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease, expire, txn, listPage, count };
 }

@@ -1,7 +1,7 @@
 // Generated from kvorum/v1/kv.proto by `npm run protos`: edit that file, not this one.
 import type { MethodShape } from '../../wire/message.js';
 import { type BatchRequest, decodeBatchRequest, encodeBatchRequest, type BatchResponse, decodeBatchResponse, encodeBatchResponse, type StreamBatchResponse, decodeStreamBatchResponse, encodeStreamBatchResponse } from './batch.js';
-import { type GetRequest, decodeGetRequest, encodeGetRequest, type GetResponse, decodeGetResponse, encodeGetResponse, type ListRequest, decodeListRequest, encodeListRequest, type CountRequest, decodeCountRequest, encodeCountRequest, type CountResponse, decodeCountResponse, encodeCountResponse } from './read.js';
+import { type GetRequest, decodeGetRequest, encodeGetRequest, type GetResponse, decodeGetResponse, encodeGetResponse, type ListRequest, decodeListRequest, encodeListRequest, type ListPageResponse, decodeListPageResponse, encodeListPageResponse, type CountRequest, decodeCountRequest, encodeCountRequest, type CountResponse, decodeCountResponse, encodeCountResponse } from './read.js';
 import { type GetServersRequest, decodeGetServersRequest, encodeGetServersRequest, type GetServersResponse, decodeGetServersResponse, encodeGetServersResponse, type GetShardsResponse, decodeGetShardsResponse, encodeGetShardsResponse } from './servers.js';
 import { type GrantLeaseRequest, decodeGrantLeaseRequest, encodeGrantLeaseRequest, type GrantLeaseResponse, decodeGrantLeaseResponse, encodeGrantLeaseResponse, type KeepAliveLeaseRequest, decodeKeepAliveLeaseRequest, encodeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, decodeKeepAliveLeaseResponse, encodeKeepAliveLeaseResponse, type RevokeLeaseRequest, decodeRevokeLeaseRequest, encodeRevokeLeaseRequest, type RevokeLeaseResponse, decodeRevokeLeaseResponse, encodeRevokeLeaseResponse, type GetLeaseRequest, decodeGetLeaseRequest, encodeGetLeaseRequest, type GetLeaseResponse, decodeGetLeaseResponse, encodeGetLeaseResponse, type ListLeasesRequest, decodeListLeasesRequest, encodeListLeasesRequest, type ListLeasesResponse, decodeListLeasesResponse, encodeListLeasesResponse } from './lease.js';
 import { type OpenSessionRequest, decodeOpenSessionRequest, encodeOpenSessionRequest, type OpenSessionResponse, decodeOpenSessionResponse, encodeOpenSessionResponse, type KeepAliveSessionRequest, decodeKeepAliveSessionRequest, encodeKeepAliveSessionRequest, type KeepAliveSessionResponse, decodeKeepAliveSessionResponse, encodeKeepAliveSessionResponse, type CloseSessionRequest, decodeCloseSessionRequest, encodeCloseSessionRequest, type CloseSessionResponse, decodeCloseSessionResponse, encodeCloseSessionResponse } from './session.js';
@@ -68,6 +68,13 @@ export const kvMethods = {
     request: { encode: encodeListRequest, decode: decodeListRequest },
     response: { encode: encodeGetResponse, decode: decodeGetResponse },
   } satisfies MethodShape<ListRequest, GetResponse>,
+  /** One page of a list. Much faster than List, and the first page can be part of a batch. */
+  listPage: {
+    path: '/kvorum.v1.KV/ListPage',
+    kind: 'unary',
+    request: { encode: encodeListRequest, decode: decodeListRequest },
+    response: { encode: encodeListPageResponse, decode: decodeListPageResponse },
+  } satisfies MethodShape<ListRequest, ListPageResponse>,
   /** Counts keys without sending them. */
   count: {
     path: '/kvorum.v1.KV/Count',

@@ -199,6 +199,13 @@ export interface ListRequest {
   readonly lifetimes: boolean;
   /** The client will delete the keys of this list, whose range is `prefix`. The node logs that. */
   readonly forDelete: boolean;
+  /**
+   * Only for ListPage: the `page_token` of the previous page. The node then continues the list that it has open, if
+   * the request is exactly its rest. Otherwise it opens a new one, which is slower but gives the same rows.
+   */
+  readonly pageToken: number;
+  /** With `page_token`: closes that list. The answer is empty. */
+  readonly close: boolean;
 }
 
 const emptyListRequest: ListRequest = {
@@ -215,6 +222,8 @@ const emptyListRequest: ListRequest = {
   cursor: '',
   lifetimes: false,
   forDelete: false,
+  pageToken: 0,
+  close: false,
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -223,6 +232,8 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.close) writer.bool(240, message.close);
+  if (message.pageToken) writer.uint64Number(232, message.pageToken);
   if (message.forDelete) writer.bool(208, message.forDelete);
   if (message.lifetimes) writer.bool(168, message.lifetimes);
   if (message.cursor) writer.string(154, message.cursor);
@@ -256,6 +267,8 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let cursor = base.cursor;
   let lifetimes = base.lifetimes;
   let forDelete = base.forDelete;
+  let pageToken = base.pageToken;
+  let close = base.close;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -272,10 +285,187 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 154: cursor = reader.string(); break;
       case 168: lifetimes = reader.bool(); break;
       case 208: forDelete = reader.bool(); break;
+      case 232: pageToken = reader.uint64Number(); break;
+      case 240: close = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete, pageToken, close };
+}
+
+/**
+ * A part of a list: up to 1,000 rows, or about 256 KiB. It can be empty although rows follow.
+ *
+ * To get the next page, repeat the request with these changes: set `revision`, `cursor` and `page_token` from this
+ * page; set `start` to `next_key`, or with `reverse` set `end` to `next_key` and a zero byte; lower `limit` by `count`;
+ * and clear `consistency`, `max_staleness_ms` and `for_delete`.
+ */
+export interface ListPageResponse {
+  /** The number of rows. */
+  readonly count: number;
+  /** The revision of the whole list; 0 if it has a `cursor`. */
+  readonly revision: number;
+  /** Only in a list of several slots of a sharded keyspace. */
+  readonly cursor: string;
+  /** 0 in the last page. */
+  readonly pageToken: number;
+  /** An encoded `Rows`. */
+  readonly rows: Uint8Array;
+  /** Where the list continues, also beyond its `limit`. Empty if there are no more keys. */
+  readonly nextKey: Uint8Array;
+}
+
+const emptyListPageResponse: ListPageResponse = {
+  count: 0,
+  revision: 0,
+  cursor: '',
+  pageToken: 0,
+  rows: EMPTY_BYTES,
+  nextKey: EMPTY_BYTES,
+};
+
+export function encodeListPageResponse(message: Init<ListPageResponse>): Uint8Array {
+  return sharedWriter.encode(message, writeListPageResponse);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeListPageResponse(writer: ProtoWriter, message: Init<ListPageResponse>): void {
+  if (message.nextKey?.length) writer.bytes(258, message.nextKey);
+  if (message.rows?.length) writer.bytes(250, message.rows);
+  if (message.pageToken) writer.uint64Number(232, message.pageToken);
+  if (message.cursor) writer.string(154, message.cursor);
+  if (message.revision) writer.uint64Number(48, message.revision);
+  if (message.count) writer.uint32(16, message.count);
+}
+
+export function decodeListPageResponse(bytes: Uint8Array): ListPageResponse {
+  return readListPageResponse(new ProtoReader(bytes));
+}
+
+export function readListPageResponse(reader: ProtoReader, base: ListPageResponse = emptyListPageResponse): ListPageResponse {
+  let count = base.count;
+  let revision = base.revision;
+  let cursor = base.cursor;
+  let pageToken = base.pageToken;
+  let rows = base.rows;
+  let nextKey = base.nextKey;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 16: count = reader.uint32(); break;
+      case 48: revision = reader.uint64Number(); break;
+      case 154: cursor = reader.string(); break;
+      case 232: pageToken = reader.uint64Number(); break;
+      case 250: rows = reader.bytes(); break;
+      case 258: nextKey = reader.bytes(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { count, revision, cursor, pageToken, rows, nextKey };
+}
+
+export interface Rows {
+  readonly rows: readonly Row[];
+}
+
+const emptyRows: Rows = {
+  rows: [],
+};
+
+export function encodeRows(message: Init<Rows>): Uint8Array {
+  return sharedWriter.encode(message, writeRows);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeRows(writer: ProtoWriter, message: Init<Rows>): void {
+  if (message.rows) writer.messages(18, message.rows, writeRow);
+}
+
+export function decodeRows(bytes: Uint8Array): Rows {
+  return readRows(new ProtoReader(bytes));
+}
+
+export function readRows(reader: ProtoReader, base: Rows = emptyRows): Rows {
+  const rows: Row[] = base === emptyRows ? [] : (base.rows as Row[]);
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 18: rows.push(reader.item().message(readRow)); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { rows };
+}
+
+/** A key of a page. Nodes send its stored bytes, so the first six fields have the numbers of etcd's KeyValue. */
+export interface Row {
+  readonly key: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly value: Uint8Array;
+  /** May be 0 although the key has a lease; use `has_lease`. */
+  readonly lease: bigint;
+  /** Only with `lifetimes`, as in GetResponse. */
+  readonly expiresAtMs: number;
+  readonly hasLease: boolean;
+}
+
+const emptyRow: Row = {
+  key: EMPTY_BYTES,
+  createRevision: 0,
+  modRevision: 0,
+  version: 0,
+  value: EMPTY_BYTES,
+  lease: 0n,
+  expiresAtMs: 0,
+  hasLease: false,
+};
+
+export function encodeRow(message: Init<Row>): Uint8Array {
+  return sharedWriter.encode(message, writeRow);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeRow(writer: ProtoWriter, message: Init<Row>): void {
+  if (message.hasLease) writer.bool(184, message.hasLease);
+  if (message.expiresAtMs) writer.uint64Number(176, message.expiresAtMs);
+  if (message.lease) writer.uint64(48, message.lease);
+  if (message.value?.length) writer.bytes(42, message.value);
+  if (message.version) writer.uint64Number(32, message.version);
+  if (message.modRevision) writer.uint64Number(24, message.modRevision);
+  if (message.createRevision) writer.uint64Number(16, message.createRevision);
+  if (message.key?.length) writer.bytes(10, message.key);
+}
+
+export function decodeRow(bytes: Uint8Array): Row {
+  return readRow(new ProtoReader(bytes));
+}
+
+export function readRow(reader: ProtoReader, base: Row = emptyRow): Row {
+  let key = base.key;
+  let createRevision = base.createRevision;
+  let modRevision = base.modRevision;
+  let version = base.version;
+  let value = base.value;
+  let lease = base.lease;
+  let expiresAtMs = base.expiresAtMs;
+  let hasLease = base.hasLease;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: key = reader.bytes(); break;
+      case 16: createRevision = reader.uint64Number(); break;
+      case 24: modRevision = reader.uint64Number(); break;
+      case 32: version = reader.uint64Number(); break;
+      case 42: value = reader.bytes(); break;
+      case 48: lease = reader.uint64(); break;
+      case 176: expiresAtMs = reader.uint64Number(); break;
+      case 184: hasLease = reader.bool(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { key, createRevision, modRevision, version, value, lease, expiresAtMs, hasLease };
 }
 
 /** Counts the keys that begin with `prefix` and are in [start, end). The fields are those of ListRequest. */

@@ -4,7 +4,7 @@ import { TextDecoder } from 'node:util';
 import type { Init } from '@kvorum/protocol';
 import { kvMethods, type GetResponse } from '@kvorum/protocol/api/kv.js';
 import { operations } from '../../service/operations/operations.js';
-import { forgetValue, pacedList } from '../paced-streams.js';
+import { forgetRow, pacedList } from '../paced-streams.js';
 import { kvStatus } from './kv-errors.js';
 import { keyNotFound } from './kv-service-table.js';
 import { type MethodCall, serviceRows } from './method-row.js';
@@ -46,7 +46,7 @@ async function* textRows(call: MethodCall): AsyncGenerator<Init<GetResponse>> {
       if (key === undefined) continue;
       const response = { key, value: row.value };
       yield response;
-      forgetValue(response);
+      forgetRow(response);
     }
   }
 }

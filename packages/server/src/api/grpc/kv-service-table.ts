@@ -18,14 +18,16 @@ import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js
 import type * as write from '@kvorum/protocol/kvorum/v1/write.js';
 import { settledParts, startBatch } from '../../service/batch.js';
 import type { DeleteResult, GetOptions, GetResult, PutResult } from '../../service/kv-service.js';
+import { PAGE_BYTES_MAX } from '../../service/list-pages.js';
 import { operations } from '../../service/operations/operations.js';
 import { conflict, refused } from '../../service/refused.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { kvError, kvStatus } from './kv-errors.js';
 import type { SessionPlace } from '../../service/operations/session-operations.js';
 import { getLease, listLeases } from './leases.js';
-import { BATCH_ANSWER_BYTES_MAX, BATCH_PART_MS } from './limits.js';
+import { BATCH_ANSWER_BYTES_MAX, BATCH_PAGES_BYTES, BATCH_PART_MS } from './limits.js';
 import { countKeys, listKeys } from './list.js';
+import { type BatchLimits, listPage } from './list-page.js';
 import { Converted, type MethodCall, serviceRows } from './method-row.js';
 import { lifetimeOf, readOptions, sessionOf, writeOptions } from './requests.js';
 import { getServers, getShards } from './servers.js';
@@ -68,6 +70,7 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   increment: { access: 'write', answer: incrementKey },
   expire: { access: 'write', answer: expireKey },
   txn: { access: 'write', answer: runTxn },
+  listPage: { access: 'read', answer: listPage },
   count: { access: 'read', answer: countKeys },
   // It does not enter the gate: in the client, keep-alives would queue behind grants that wait there.
   grantLease: {
@@ -161,21 +164,29 @@ function startItems({ operations: items }: BatchRequest, call: MethodCall): Prom
     const message = `the batch has ${items.length} operations; allowed: ${allowed}`;
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'operations', allowed, mayHaveHappened: false });
   }
-  const budget = { bytesLeft: BATCH_ANSWER_BYTES_MAX };
+  const pageBytes = Math.min(Math.floor(BATCH_PAGES_BYTES / items.length), PAGE_BYTES_MAX);
+  const limits = { budget: { bytesLeft: BATCH_ANSWER_BYTES_MAX }, pageBytes };
   const failed = (cause: unknown): Init<BatchResult> => failedResult(kvError(call.publicError(cause), call.info));
-  return startBatch(items, (item) => startItem(item, call, budget), failed);
+  return startBatch(items, (item) => startItem(item, call, limits), failed);
 }
 
-function startItem(item: BatchOperation, call: MethodCall, budget: GetOptions['budget']): Promise<Init<BatchResult>> {
+function startItem(item: BatchOperation, call: MethodCall, limits: BatchLimits): Promise<Init<BatchResult>> {
+  const { budget } = limits;
   if (item.set !== undefined) return setKey(item.set, call).map((set) => ({ set }));
   if (item.get !== undefined) return getKey(item.get, call, budget).map((get) => ({ get }));
   if (item.delete !== undefined) return deleteKey(item.delete, call).then((deleted) => ({ delete: deleted }));
   if (item.increment !== undefined) return incrementKey(item.increment, call).then((increment) => ({ increment }));
   if (item.txn !== undefined) return runTxn(item.txn, call, budget).then((txn) => ({ txn }));
   if (item.expire !== undefined) return expireKey(item.expire, call).then((expire) => ({ expire }));
+  if (item.listPage !== undefined) return listPage(item.listPage, call, limits).then((page) => ({ listPage: page }));
+  if (item.count !== undefined) return countKeys(item.count, call).then((count) => ({ count }));
   if (item.keepAliveLease !== undefined)
     return keepLease(item.keepAliveLease, call).then((keepAliveLease) => ({ keepAliveLease }));
-  throw refused('operation', 'empty operation', 'one of get, set, delete, increment, expire, txn and keep_alive_lease');
+  throw refused(
+    'operation',
+    'empty operation',
+    'one of get, set, delete, increment, expire, txn, list_page, count and keep_alive_lease',
+  );
 }
 
 function failedResult(error: KvorumError): Init<BatchResult> {

@@ -4,6 +4,8 @@
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** Keys and values that the reads of a batch return. A client repeats the other reads one by one. */
 export const BATCH_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+/** The pages of lists in one batch, apart from the last row of each. */
+export const BATCH_PAGES_BYTES = 4 * 1024 * 1024;
 /** Small answers that wait on one connection; `Transfers` limits the large ones. Less if the node has little memory. */
 export const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
 /** Keys in the answer of GetLease: without a limit, and with one. */

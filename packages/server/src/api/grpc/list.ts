@@ -8,7 +8,7 @@ import type { CountRequest, CountResponse, GetResponse, ListRequest } from '@kvo
 import type { CountOptions, KeyValue, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
-import { forgetValue, pacedList } from '../paced-streams.js';
+import { forgetRow, pacedList } from '../paced-streams.js';
 import type { MethodCall } from './method-row.js';
 import { readOptions } from './requests.js';
 
@@ -35,7 +35,7 @@ export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGe
       if (count === options.limit) held = response;
       else {
         yield response;
-        forgetValue(response);
+        forgetRow(response);
       }
     }
   }
@@ -48,7 +48,7 @@ export function rowResponse(row: KeyValue, revision: number, more: boolean): Ini
   return { key, value, createRevision, modRevision, version, revision, more, expiresAtMs, hasLease };
 }
 
-export function listHeaders({ reverse, lifetimes }: ListOptions, revision: number, cursor?: string): Metadata {
+function listHeaders({ reverse, lifetimes }: ListOptions, revision: number, cursor?: string): Metadata {
   const headers = new Metadata().append(REVISION_HEADER, String(revision));
   if (cursor !== undefined) headers.append(cursorHeader, cursor);
   if (lifetimes === true) headers.append(LIFETIMES_HEADER, 'true');

@@ -8,6 +8,7 @@ import type { ClusterService } from '../../membership/cluster-service.js';
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
+import type { Receiver } from '../../service/answer-room.js';
 import type { AuditedRequest, AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
 import type { GatedRow, Ticket } from '../../service/gate/ticket.js';
 import type { NodeInfo } from '../../service/kv-service.js';
@@ -15,6 +16,7 @@ import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { StreamReceiver } from '../paced-streams.js';
+import type { OpenLists } from './open-lists.js';
 
 export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position' | 'expectsLeader' | 'noteEtcdCall'>;
 
@@ -31,7 +33,7 @@ export interface PortServices {
 }
 
 /** A running call, for the method that answers it. */
-export interface MethodCall extends StreamReceiver {
+export interface MethodCall extends StreamReceiver, Receiver {
   readonly info: ServedInfo;
   readonly server: ServerCall;
   readonly clock: Clock;
@@ -46,6 +48,7 @@ export interface MethodCall extends StreamReceiver {
   readonly place: Ticket | undefined;
   /** Undefined if the call gets no line of its own in the audit log. */
   readonly audited: AuditedRequest | undefined;
+  readonly openLists: OpenLists;
   /** Only on the client port. */
   readonly services: PortServices;
   /** Runs an operation for this caller, within the deadline of the call. */

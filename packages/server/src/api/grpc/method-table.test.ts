@@ -41,10 +41,10 @@ test('metrics name each method once; streams, leases and sessions are no request
     `Auth Campaign Cluster Compact DeleteRange Leader LeaseGrant LeaseKeepAlive LeaseLeases LeaseRevoke LeaseTimeToLive
     Lock Maintenance Observe Proclaim Put Range RangeStream Resign Unlock`.split(/\s+/),
   );
-  for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn', 'Range', 'Put'])
+  for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn', 'ListPage', 'Range', 'Put'])
     assert.ok(grpcKeyMethodNames.includes(name));
   assert.deepEqual(
-    grpcKeyMethodNames.filter((name) => /List|Watch|Lease|Session|Servers/.test(name)),
+    grpcKeyMethodNames.filter((name) => /^List$|Watch|Lease|Session|Servers/.test(name)),
     [],
   );
 });

@@ -73,5 +73,5 @@ export function keyspaceOf(request: unknown): string {
   const item = operations?.[0];
   if (item === undefined) return keyspace ?? '';
   const first = item.set ?? item.get ?? item.delete ?? item.increment ?? item.txn ?? item.expire ?? item.keepAliveLease;
-  return first?.keyspace ?? '';
+  return (first ?? item.listPage ?? item.count)?.keyspace ?? '';
 }

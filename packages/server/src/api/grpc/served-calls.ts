@@ -12,7 +12,7 @@ import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller, Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
-import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
+import type { AnswerRoom } from '../../service/answer-room.js';
 import type { Audit } from '../../service/audit/audit.js';
 import type { AuditedRequest, AuditRow } from '../../service/audit/audited-request.js';
 import { WriteOrder } from '../../service/batch.js';
@@ -40,6 +40,7 @@ import {
   type PortServices,
   type ServedInfo,
 } from './method-row.js';
+import { OpenLists } from './open-lists.js';
 import { keyspaceOf } from './requests.js';
 
 export interface ServedCallsDeps {
@@ -71,11 +72,13 @@ export class ServedCalls {
   readonly origin: 'remote' | 'local';
   /** What open streams have passed to {@link MethodCall.onClose}. */
   readonly closers = new Set<() => void>();
+  readonly openLists: OpenLists;
   isStopping = false;
 
   constructor(deps: ServedCallsDeps, origin: 'remote' | 'local') {
     this.deps = deps;
     this.origin = origin;
+    this.openLists = new OpenLists(deps.clock);
   }
 
   /** A row's method, for a gRPC server. */
@@ -119,6 +122,7 @@ export class ServedCalls {
   /** Ends the streams that would not end by themselves, also those that open later. */
   stop(): void {
     this.isStopping = true;
+    this.openLists.close();
     for (const close of this.closers) close();
   }
 }
@@ -144,7 +148,7 @@ const rethrow: Convert = (cause) => {
 };
 
 /** One call, from its start until it is counted. */
-class ServedCall implements MethodCall, Receiver, Origin {
+class ServedCall implements MethodCall, Origin {
   readonly server: ServerCall;
   readonly api: Origin['api'];
   readonly audited: AuditedRequest | undefined;
@@ -160,6 +164,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
   #order: WriteOrder | undefined;
   #room: AnswerRoom | undefined;
   #isDefaultChecked = false;
+  #isAnswered = false;
 
   constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall, forAudit: AuditRow) {
     const { audit, clock, metrics, tracer } = calls.deps;
@@ -179,8 +184,13 @@ class ServedCall implements MethodCall, Receiver, Origin {
     return this.server.connection;
   }
 
+  /** A list that stays open outlasts the call that has opened it. */
   get isGone(): boolean {
-    return this.server.isOver;
+    return this.server.isOver && !this.#isAnswered;
+  }
+
+  get openLists(): OpenLists {
+    return this.#calls.openLists;
   }
 
   get auth(): Authenticator {
@@ -415,6 +425,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
   #end(code: number, failure: unknown): void {
     const { clock, metrics } = this.#calls.deps;
     const { answers, latencyMs } = this.#counts;
+    this.#isAnswered = code === Status.OK && !this.server.isOver;
     metrics.openCalls -= 1;
     answers[code] = (answers[code] ?? 0) + 1;
     latencyMs.observe(clock.nowMs() - (this.place?.sinceMs ?? this.#startMs));

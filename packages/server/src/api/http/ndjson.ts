@@ -67,8 +67,8 @@ export function previewJson(kv: KeyValue): string {
   return `{${byteField('key', kv.key)},${preview}"size":${value.length},${revisionFields(kv)}${lifetimeField(kv)}}`;
 }
 
-function lifetimeField({ expiresAtMs, hasLease }: KeyValue): string {
-  if (expiresAtMs !== undefined) return `,"expiresAt":"${new Date(expiresAtMs).toISOString()}"`;
+function lifetimeField({ expiresAtMs = 0, hasLease }: KeyValue): string {
+  if (expiresAtMs > 0) return `,"expiresAt":"${new Date(expiresAtMs).toISOString()}"`;
   return hasLease === true ? ',"hasLease":true' : '';
 }
 

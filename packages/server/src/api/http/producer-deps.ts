@@ -21,6 +21,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { clientClock } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import { listingOf } from '../../service/list-pages.js';
 import { operations } from '../../service/operations/operations.js';
 import { runTxn } from '../grpc/txn.js';
 import type { Exchange } from './exchange.js';
@@ -162,7 +163,7 @@ async function* pagesOf(
 ): AsyncGenerator<readonly KeyValue[], undefined> {
   const { limit, keysOnly, lifetimes } = options;
   const request = { ...rangeOf(prefix, options), limit, keysOnly, lifetimes };
-  const { revision, pages } = await execute(operations.list, request, limitOf(options));
+  const { revision, pages } = listingOf(await execute(operations.list, request, limitOf(options)));
   position.resolve(revision);
   try {
     for await (const rows of pages) yield rows.map((row) => listedRow(prefix.strip(row.key), row, revision));

@@ -12,7 +12,8 @@ import { type Caller, namesOf } from '../../rights/caller.js';
 import type { Rights } from '../../rights/rights.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute, type Origin } from '../execute.js';
 import type { Authorizer } from '../authorizer.js';
-import type { Listing, ListOptions, TxnResult } from '../kv-service.js';
+import type { ListOptions, TxnResult } from '../kv-service.js';
+import type { PagedList } from '../list-pages.js';
 import { type Operation, overlap } from '../operation.js';
 import { rangeOf } from '../operations/list-operations.js';
 import { operations } from '../operations/operations.js';
@@ -92,7 +93,8 @@ export class Audit {
   readonly execute: Execute = (operation, request, call) => {
     const running = this.#deps.execute(operation, request, call);
     const row = operation as AnyOperation;
-    if (call.isForDelete === true) this.#followDeletePrefix(request as ListOptions, call, running as Promise<Listing>);
+    if (call.isForDelete === true)
+      this.#followDeletePrefix(request as ListOptions, call, running as Promise<PagedList>);
     else if (this.#rank >= ranks.writes || row.txnOf !== undefined) this.#follow(row, request, call, running);
     return running;
   };
@@ -245,7 +247,7 @@ export class Audit {
   }
 
   /** The client deletes the keys of this list one by one, so the position of the list shows all of them. */
-  #followDeletePrefix({ prefix }: ListOptions, call: Call, listing: Promise<Listing>): void {
+  #followDeletePrefix({ prefix }: ListOptions, call: Call, listing: Promise<PagedList>): void {
     const range = rangeOf({ prefix });
     const isWanted = this.#takes(true, call) && this.#overlaps(range);
     const line = Object.assign(this.#newLine('deletePrefix', call), shownRange(range));

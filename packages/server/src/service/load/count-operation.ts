@@ -62,7 +62,7 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
     const keys = readRange(sender, keyspace, operations.list, request);
     return running.then((listing) => ({
       ...listing,
-      pages: new SeenItems(listing.pages, (rows) => sender.count('more', keyspace, keys, rows.length, bytesOf(rows))),
+      pages: new SeenItems(listing.pages, ({ count, bytes }) => sender.count('more', keyspace, keys, count, bytes)),
     }));
   },
   watch(sender, keyspace, request, running) {

@@ -3,14 +3,23 @@
  * list has every write that was acknowledged before the call, but does not show one moment. It keeps one small page of
  * each shard. One such page can last for long, so the list tells that shard meanwhile that it advances.
  */
+import { assert } from '@kvorum/core/base/assert.js';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { countBelow } from '@kvorum/core/kv/transaction.js';
 import { keyAfter } from '@kvorum/protocol';
 import { ADVANCE_MS } from '../../compaction/limits.js';
 import type { Clock } from '../../env/env.js';
 import { halvesOf } from '../../registry/placement.js';
-import type { KeyValue, Listing, ListOptions } from '../kv-service.js';
-import type { Untimed } from '../operation.js';
+import type { KeyValue } from '../kv-service.js';
+import {
+  type ListRequest,
+  PAGE_BYTES_MAX,
+  PAGE_ROWS_MAX,
+  type PagedList,
+  packRows,
+  type RowPage,
+  takeRows,
+} from '../list-pages.js';
 import { ignore } from '../streams.js';
 import { cursorAt, type Slots } from './cursor.js';
 import { errorOfShard, fromAllShards, ShardHasSplit, type Shards, startOf } from './shards.js';
@@ -19,38 +28,23 @@ import { errorOfShard, fromAllShards, ShardHasSplit, type Shards, startOf } from
 const MERGED_ROWS_KEPT = 16_384;
 export const MERGED_BYTES_KEPT = 4 * 1024 * 1024;
 
-/** A page of the merged list. */
-const PAGE_ROWS_MAX = 1_000;
-const PAGE_BYTES_MAX = 256 * 1024;
-
 /** With a limit, a shard's page has twice its share of the rows and this many more, so that one page mostly suffices. */
 const SPARE_ROWS = 8;
 
-/**
- * Makes a list a part of a merged one. A value above `bytes` is first left out, so that the page ends before it even if
- * it is empty then; the next page has it. The list ends only when its reader asks for a page after the last one,
- * because the merged list may stop before it has used that page.
- */
-export interface PageLimits {
-  readonly rows: number;
-  readonly bytes: number;
-}
-
-export interface ListRequest extends Untimed<ListOptions> {
-  readonly page?: PageLimits | undefined;
-}
-
 export async function mergedList(
-  shards: Omit<Shards<ListRequest, Listing>, 'clock' | 'watchTotals'> & { readonly clock: Pick<Clock, 'nowMs'> },
+  shards: Omit<Shards<ListRequest, PagedList>, 'clock' | 'watchTotals'> & { readonly clock: Pick<Clock, 'nowMs'> },
   request: ListRequest,
-): Promise<Listing> {
-  const { cursor, limit = 0, reverse, ...options } = request;
+): Promise<PagedList> {
+  const { cursor, limit = 0, reverse, page: limits, ...options } = request;
+  const firstBytes = limits?.firstBytes;
   const start = startOf(shards, cursor, 'revision', options.revision);
   const { length } = shards.slots;
   const rows = Math.min(MERGED_ROWS_KEPT / length, limit === 0 ? PAGE_ROWS_MAX : (2 * limit) / length + SPARE_ROWS);
   const page = {
     rows: Math.min(Math.ceil(rows), limit || PAGE_ROWS_MAX),
     bytes: Math.ceil(MERGED_BYTES_KEPT / length),
+    // Many lists end with their first page.
+    firstBytes: Math.ceil((2 * (firstBytes ?? PAGE_BYTES_MAX)) / length),
   };
   const open = async (slots: Slots, own: ListRequest): Promise<Part> => {
     const listing = await shards.run(slots, { ...own, reverse, page });
@@ -86,12 +80,14 @@ export async function mergedList(
   return {
     revision: 0,
     cursor: cursorAt({ ...shards, slots: parts.map(({ slots }) => slots) }, revisions),
-    pages: pagesOf(parts, queue, limit || Number.POSITIVE_INFINITY, { openHalves, showAdvance }),
-    nextKey: () => queue.firstKey,
+    pages: pagesOf(parts, queue, { limit, firstBytes, openHalves, showAdvance }),
   };
 }
 
-interface PartCalls {
+interface Merge {
+  /** 0: none. */
+  readonly limit: number;
+  readonly firstBytes: number | undefined;
   readonly openHalves: (part: Part) => Promise<Part[]>;
   readonly showAdvance: (part: Part) => void;
 }
@@ -99,25 +95,28 @@ interface PartCalls {
 async function* pagesOf(
   parts: Part[],
   queue: PartQueue,
-  limit: number,
-  { openHalves, showAdvance }: PartCalls,
-): AsyncGenerator<readonly KeyValue[]> {
-  let page: KeyValue[] = [];
-  let bytes = 0;
+  { limit, firstBytes, openHalves, showAdvance }: Merge,
+): AsyncGenerator<RowPage> {
+  const page: KeyValue[] = [];
+  let bytesLeft = firstBytes ?? PAGE_BYTES_MAX;
+  // A first page with a limit of its own has only what the shards have sent at first, so it has no large value.
+  let mayFetch = firstBytes === undefined;
   let isComplete = false;
   try {
-    for (let left = limit; left > 0; ) {
+    for (let left = limit || Number.POSITIVE_INFINITY; left > 0; ) {
       const part = queue.take();
       if (part === undefined) break;
-      const row = part.take();
-      if (row !== undefined) {
-        page.push(row);
-        bytes += row.key.length + row.value.length;
-        left -= 1;
+      if (page.length === PAGE_ROWS_MAX || bytesLeft <= 0 || (part.needsPage && !mayFetch)) {
+        yield packRows(page.splice(0), part.key);
+        [bytesLeft, mayFetch] = [PAGE_BYTES_MAX, true];
+        parts.forEach(showAdvance);
       }
       try {
-        // At once, because the streams below still refer to the last page, which may have a large value.
-        if (part.needsPage && left > 0) await part.fetch();
+        if (part.needsPage) await part.fetch();
+        else {
+          bytesLeft -= part.moveRowTo(page);
+          left -= 1;
+        }
         queue.add(part);
       } catch (error) {
         if (!(error instanceof ShardHasSplit)) throw errorOfShard(error, part.slots);
@@ -125,13 +124,9 @@ async function* pagesOf(
         parts.splice(parts.indexOf(part), 1, ...halves);
         for (const half of halves) queue.add(half);
       }
-      if (page.length < PAGE_ROWS_MAX && bytes < PAGE_BYTES_MAX) continue;
-      yield page;
-      [page, bytes] = [[], 0];
-      parts.forEach(showAdvance);
     }
-    if (page.length > 0) yield page;
     isComplete = queue.firstKey === undefined;
+    yield packRows(page.splice(0), queue.firstKey);
   } finally {
     for (const part of parts) part.close(isComplete);
   }
@@ -139,9 +134,9 @@ async function* pagesOf(
 
 /** The list of one shard. */
 class Part {
-  readonly listing: Listing;
+  readonly listing: PagedList;
   readonly slots: Slots;
-  readonly #pages: AsyncIterator<readonly KeyValue[]>;
+  readonly #pages: AsyncIterator<RowPage>;
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** When its shard last heard of it. */
   #heardMs = 0;
@@ -149,7 +144,7 @@ class Part {
   #at = 0;
   #nextKey: Uint8Array | undefined;
 
-  constructor(listing: Listing, slots: Slots, clock: Pick<Clock, 'nowMs'>) {
+  constructor(listing: PagedList, slots: Slots, clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
     this.listing = listing;
     this.slots = slots;
@@ -165,10 +160,15 @@ class Part {
     return this.#at >= this.#rows.length && this.#nextKey !== undefined;
   }
 
-  /** Undefined if the page has no more rows. */
-  take(): KeyValue | undefined {
+  /** Returns the bytes of the row. */
+  moveRowTo(page: KeyValue[]): number {
+    const row = this.#rows[this.#at];
     this.#at += 1;
-    return this.#rows[this.#at - 1];
+    // The page may have a large value.
+    if (this.#at >= this.#rows.length) this.#rows = [];
+    assert(row !== undefined, 'a part in the queue has a row, or needs a page');
+    page.push(row);
+    return row.key.length + row.value.length;
   }
 
   /** True if its shard has more rows, and has not heard of it for long. It then counts as told. */
@@ -181,9 +181,9 @@ class Part {
   async fetch(): Promise<void> {
     this.#heardMs = this.#clock.nowMs();
     const next = await this.#pages.next();
-    this.#rows = next.done === true ? [] : next.value;
+    this.#rows = next.done === true ? [] : takeRows(next.value);
     this.#at = 0;
-    this.#nextKey = this.listing.nextKey();
+    this.#nextKey = next.done === true ? undefined : next.value.nextKey;
   }
 
   /** Unless the merged list is complete, the shard holds the revision for a reader that continues it. */

@@ -32,7 +32,7 @@ async function start(t: TestContext) {
     list: async (): Promise<number> => {
       let rows = 0;
       for await (const page of (await execute(operations.list, { prefix }, call)).pages) {
-        rows += page.length;
+        rows += page.count;
         seen.pages += 1;
       }
       return rows;

@@ -3,24 +3,30 @@
  * done in slices of a few milliseconds, which take turns with those of other reads (`read-scheduler.ts`).
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange, RangeSlice, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, RangeOptions, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
+import { encodeRow } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { Receiver } from '../answer-room.js';
 import type { HeldPin } from '../held-revisions.js';
-import type { CountOptions, KeyValue, Listing, ListOptions } from '../kv-service.js';
+import type { CountOptions, ListOptions } from '../kv-service.js';
+import {
+  fullPages,
+  type ListRequest,
+  PAGE_BYTES_MAX,
+  PAGE_ROWS_MAX,
+  type PagedList,
+  type RowPage,
+} from '../list-pages.js';
 import { cursorNotNeeded } from '../merged/cursor.js';
-import { type ListRequest, mergedList, type PageLimits } from '../merged/merged-list.js';
+import { mergedList } from '../merged/merged-list.js';
 import { mergedCount } from '../merged/merged-totals.js';
 import { defineOperation, type Untimed } from '../operation.js';
+import { RowPacker } from '../packed-rows.js';
 import { checkListOptions, checkRevision } from '../request-checks.js';
 import type { ShardKvService } from '../shard-kv-service.js';
-import { copyRow, isLinearizable, type ShardReader } from '../shard-reader.js';
+import { isLinearizable, type ShardReader } from '../shard-reader.js';
 import { listStreaming } from '../streams.js';
-
-/** Rows of a list, and index entries of a count, that one slice handles in less than 5 ms. */
-const SLICE_ROWS_MAX = 1000;
-const SLICE_BYTES_MAX = 256 * 1024;
 
 export interface CountRequest extends Untimed<CountOptions> {
   /** Leaves out the keys that have a slash after `prefix`. */
@@ -33,20 +39,15 @@ interface Pinned {
 }
 
 interface ListRun {
+  readonly options: ListRequest;
   readonly range: KeyRange;
-  readonly limit: number;
-  readonly keysOnly: boolean;
-  readonly reverse: boolean;
-  readonly copy: (row: Row) => KeyValue;
   /** When the list started. Undefined if compaction need not wait for the list to be continued. */
   readonly beganMs: number | undefined;
-  readonly page: PageLimits | undefined;
   readonly receiver: Receiver | undefined;
-  nextKey: Uint8Array | undefined;
 }
 
 export const listOperations = {
-  list: defineOperation<ListRequest, Listing>({
+  list: defineOperation<ListRequest, PagedList>({
     name: 'list',
     access: 'read',
     needs: 'keys',
@@ -56,20 +57,12 @@ export const listOperations = {
     streaming: listStreaming,
     merge: mergedList,
     async run(service, options, timeoutMs, _owner, receiver) {
-      const { machine, pin } = await pinned(service, options, timeoutMs);
-      const run: ListRun = {
-        range: rangeOf(options),
-        limit: options.limit ?? 0,
-        keysOnly: options.keysOnly === true,
-        reverse: options.reverse === true,
-        copy: options.lifetimes === true ? (row) => withLifetime(row, service) : copyRow,
-        // A list at a given revision either continues a list whose revision is already held, or has no known start time.
-        beganMs: options.revision === undefined ? service.clock.nowMs() : undefined,
-        page: options.page,
-        receiver,
-        nextKey: undefined,
-      };
-      return { revision: pin.revision, pages: pagesOf(service, machine, pin, run), nextKey: () => run.nextKey };
+      const found = await pinned(service, options, timeoutMs);
+      // A list at a given revision either continues a list whose revision is already held, or has no known start time.
+      const beganMs = options.revision === undefined ? service.clock.nowMs() : undefined;
+      // The caller may change its options before it reads the first page.
+      const run = { options: { ...options }, range: rangeOf(options), beganMs, receiver };
+      return { revision: found.pin.revision, pages: pagesOf(service, found, run) };
     },
   }),
 
@@ -91,7 +84,7 @@ export const listOperations = {
           const slice = await reader.inTurn(machine, receiver, hasBegun, () =>
             options.shallow === true
               ? machine.countShallow(range, options.prefix?.length ?? 0, pin.revision)
-              : machine.count(range, pin.revision, SLICE_ROWS_MAX),
+              : machine.count(range, pin.revision, PAGE_ROWS_MAX),
           );
           count += slice.count;
           if (slice.nextKey === undefined) return { count, revision: pin.revision };
@@ -113,7 +106,7 @@ function checkListRequest(request: ListRequest): void {
   }
   const { page, ...options } = request;
   checkListOptions(options);
-  for (const most of [page.rows, page.bytes]) checkRevision(most, 'page');
+  for (const most of [page.rows, page.bytes, page.firstBytes ?? 1]) checkRevision(most, 'page');
 }
 
 function checkCountRequest(request: CountRequest): void {
@@ -126,35 +119,30 @@ function checkCountRequest(request: CountRequest): void {
   checkListOptions(options);
 }
 
-async function* pagesOf(
-  { reader, held }: ShardKvService,
-  machine: StateMachine,
-  pin: HeldPin,
-  run: ListRun,
-): AsyncGenerator<readonly KeyValue[]> {
+async function* pagesOf(service: ShardKvService, { machine, pin }: Pinned, run: ListRun): AsyncGenerator<RowPage> {
+  const { reader, held } = service;
+  const { limit = 0, keysOnly = false, reverse = false, lifetimes, page: limits = fullPages } = run.options;
+  const isPart = limits.isWhole !== true;
   let isComplete = false;
   try {
-    let left = run.limit === 0 ? Number.POSITIVE_INFINITY : run.limit;
+    let left = limit === 0 ? Number.POSITIVE_INFINITY : limit;
     let { range } = run;
-    const { keysOnly, reverse, page: limits } = run;
-    const bytesMax = Math.min(limits?.bytes ?? SLICE_BYTES_MAX, SLICE_BYTES_MAX);
-    for (let isLargeRowDue = false, hasBegun = false; ; hasBegun = true) {
+    let bytesMax = limits.firstBytes ?? limits.bytes;
+    let mayCut = isPart || limits.firstBytes !== undefined;
+    for (let hasBegun = false; ; hasBegun = true) {
       pin.advance();
-      const rowsMax = Math.min(left, limits?.rows ?? left, SLICE_ROWS_MAX);
-      const valueBytesMax: number = limits === undefined || isLargeRowDue ? Number.POSITIVE_INFINITY : bytesMax;
-      const options = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
-      const read = () => pageOf(machine.range(range, options), valueBytesMax, run);
-      const { page, nextKey, isCut }: ReturnType<typeof pageOf> = await reader.inTurn(
-        machine,
-        run.receiver,
-        hasBegun,
-        read,
-      );
-      isLargeRowDue = isCut;
-      left -= page.length;
-      run.nextKey = nextKey;
-      isComplete = nextKey === undefined && limits === undefined;
-      if (page.length > 0 || limits !== undefined) yield page;
+      bytesMax = Math.min(bytesMax, limits.bytes, PAGE_BYTES_MAX);
+      const rowsMax = Math.min(left, limits.rows, PAGE_ROWS_MAX);
+      const slice = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
+      const valueBytesMax: number = mayCut ? bytesMax : Number.POSITIVE_INFINITY;
+      const read = () => readPage(machine, range, slice, valueBytesMax, lifetimes === true ? service : undefined);
+      const { page, isCut }: ReturnType<typeof readPage> = await reader.inTurn(machine, run.receiver, hasBegun, read);
+      const { nextKey } = page;
+      mayCut = isPart && !isCut;
+      bytesMax *= 2;
+      left -= page.count;
+      isComplete = nextKey === undefined && !isPart;
+      yield page;
       isComplete = nextKey === undefined;
       if (nextKey === undefined || left === 0) return;
       range = reverse ? { start: range.start, end: keyAfter(nextKey) } : { start: nextKey, end: range.end };
@@ -165,19 +153,35 @@ async function* pagesOf(
   }
 }
 
-/** Only the last row of a slice can be larger than the slice should be. */
-function pageOf({ rows, nextKey }: RangeSlice, valueBytesMax: number, { copy }: ListRun) {
-  const last = rows.at(-1);
-  const isCut = last !== undefined && last.value.length > valueBytesMax;
-  return { page: (isCut ? rows.slice(0, -1) : rows).map(copy), nextKey: isCut ? last.key.slice() : nextKey, isCut };
+/**
+ * The page `isCut` if it ends before a value above `valueBytesMax`.
+ * @param clocks only if the rows should have their lifetimes
+ */
+function readPage(
+  machine: StateMachine,
+  range: KeyRange,
+  slice: RangeOptions,
+  valueBytesMax: number,
+  clocks: ShardKvService | undefined,
+): { readonly page: RowPage; readonly isCut: boolean } {
+  const packer = new RowPacker();
+  let bytes = 0;
+  let isCut = false;
+  const { nextKey } = machine.scan(range, slice, (row) => {
+    isCut = row.value.length > valueBytesMax;
+    if (isCut) return false;
+    bytes += row.key.length + row.value.length;
+    packer.add(row, slice.keysOnly === true, clocks && lifetimeOf(row, clocks));
+    return true;
+  });
+  return { page: { rows: packer.finishAsOne(), count: packer.count, bytes, nextKey }, isCut };
 }
 
 /** A time of day, because a remaining time would be wrong after the row has waited for a slow reader. */
-function withLifetime(row: Row, { reader, clock }: ShardKvService): KeyValue {
-  const copy = copyRow(row);
-  if (row.lease !== 0n) return { ...copy, hasLease: true };
-  if (row.deadlineMs === 0) return copy;
-  return { ...copy, expiresAtMs: Math.max(1, Math.round(clock.wallMs() + row.deadlineMs - reader.time().keyMs)) };
+function lifetimeOf({ lease, deadlineMs }: Row, { reader, clock }: ShardKvService): Uint8Array | undefined {
+  if (lease !== 0n) return encodeRow({ hasLease: true });
+  if (deadlineMs === 0) return undefined;
+  return encodeRow({ expiresAtMs: Math.max(1, Math.round(clock.wallMs() + deadlineMs - reader.time().keyMs)) });
 }
 
 /** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the ranges. */
@@ -217,12 +221,12 @@ function expiredBy(
   if (machine.isApplying) return now;
   const all = ranges();
   if (!machine.mayHaveDue(all, now)) return undefined;
-  const { keys, leases } = reader.now(() => machine.due(now, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
-  const isPart = keys.length === SLICE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= SLICE_BYTES_MAX;
+  const { keys, leases } = reader.now(() => machine.due(now, PAGE_ROWS_MAX, PAGE_BYTES_MAX));
+  const isPart = keys.length === PAGE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= PAGE_BYTES_MAX;
   // Such a read waits only after a start, when any number of keys may have expired.
   if (isPart && !isLinearizable(options)) return now;
   // Looking for each key in each range would take longer than the leader needs to delete them.
-  if (all.length > 1 && all.length * (keys.length + leases.length) > SLICE_ROWS_MAX) return now;
+  if (all.length > 1 && all.length * (keys.length + leases.length) > PAGE_ROWS_MAX) return now;
   const hasExpired = ({ start, end }: KeyRange): boolean =>
     [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))].some(
       (key) => compareBytes(key, start) >= 0 && (end === undefined || compareBytes(key, end) < 0),

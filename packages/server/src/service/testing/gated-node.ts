@@ -5,7 +5,8 @@
 import { executeOf, type Server } from '../../node/server.js';
 import { startServer } from '../../node/start.js';
 import type { Execute } from '../execute.js';
-import type { Backup, KeyValue, KvService, Listing, Watch, WatchOptions } from '../kv-service.js';
+import type { Backup, KvService, Watch, WatchOptions } from '../kv-service.js';
+import { type PagedList, packRows, type RowPage, takeRows } from '../list-pages.js';
 import type { Operation } from '../operation.js';
 import { operations } from '../operations/operations.js';
 
@@ -72,17 +73,20 @@ export class GatedNode {
     return this.#node.close();
   }
 
-  #listing(listing: Listing): Listing {
+  #listing(listing: PagedList): PagedList {
     return { ...listing, pages: this.#pages(listing.pages) };
   }
 
-  async *#pages(pages: Listing['pages']): AsyncGenerator<readonly KeyValue[]> {
+  async *#pages(pages: PagedList['pages']): AsyncGenerator<RowPage> {
     this.openListings += 1;
     try {
       for await (const page of pages) {
-        for (let start = 0; start < page.length; start += this.pageRows) {
+        if (page.count === 0) yield page;
+        const rows = takeRows(page);
+        for (let start = 0; start < rows.length; start += this.pageRows) {
           await this.gate('page', {});
-          yield page.slice(start, start + this.pageRows);
+          const end = start + this.pageRows;
+          yield packRows(rows.slice(start, end), rows[end]?.key ?? page.nextKey);
         }
       }
     } finally {

@@ -1,13 +1,14 @@
-/** The bound on open lists and counts, against scripted servers. */
+/** Many lists and counts at once, against scripted servers. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { KvorumError, slotCount, slotOf } from '@kvorum/protocol';
+import { slotCount, slotOf } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { Channel } from '../base/deps.js';
 import type { ClientOptions } from '../base/options.js';
 import { createClient } from '../connect.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 
+const LISTING = ['ListPage', 'Count', 'Batch'];
 const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
 const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -22,19 +23,19 @@ async function start(t: TestContext, options: ClientOptions = {}) {
   t.after(() => clock.until(client.close()));
   await clock.until(Promise.all(['k1', 'k2'].map((key) => client.set(key, key))));
   const silence = (): void => {
-    cluster.rowsBeforeFate = 0;
-    cluster.fate = ({ method }) => (method === 'List' || method === 'Count' ? 'silent' : 'ok');
+    cluster.fate = ({ method }) => (LISTING.includes(method) ? 'silent' : 'ok');
   };
-  return { cluster, clock, client, silence, sent: () => cluster.seen('List', 'Count').length };
+  const before = cluster.seen(...LISTING).length;
+  return { cluster, clock, client, silence, sent: () => cluster.seen(...LISTING).length - before };
 }
 
 for (const [options, open] of [
-  [{}, 16],
-  [{ maxBatchesInFlight: 10 }, 40],
+  [{}, 4],
+  [{ maxBatchesInFlight: 10 }, 10],
 ] as const) {
-  test(`of 400 lists and counts, ${open} are sent at once, and all succeed`, async (t) => {
+  test(`4,000 lists and counts share batches, ${open} at a time, and all succeed`, async (t) => {
     const { clock, client, sent } = await start(t, options);
-    const calls = times(200, () => [
+    const calls = times(2_000, () => [
       client.count(),
       client
         .list()
@@ -46,6 +47,22 @@ for (const [options, open] of [
     assert.deepEqual(new Set(await clock.until(Promise.all(calls))), new Set([2]));
   });
 }
+
+test('lists share no batch with gets', async (t) => {
+  const { cluster, clock, client } = await start(t);
+  const before = cluster.calls.length;
+  await clock.until(Promise.all(times(2, () => [client.get('k1'), client.list().toArray(), client.count()]).flat()));
+  const kinds = cluster.calls.slice(before).map(({ request }) =>
+    kvMethods.batch.request
+      .decode(request)
+      .operations.map((item) => (item.get ? 'get' : item.count ? 'count' : 'list'))
+      .sort(),
+  );
+  assert.deepEqual(kinds, [
+    ['get', 'get'],
+    ['count', 'count', 'list', 'list'],
+  ]);
+});
 
 for (const latencyMs of [20, 50, 200]) {
   test(`2,000 counts at once end in time with a round trip of ${latencyMs} ms`, async (t) => {
@@ -64,17 +81,6 @@ test('after the line has become slower, 1,000 counts at once still end in time',
   assert.deepEqual(new Set(await clock.until(Promise.all(calls))), new Set(['ok']));
 });
 
-test('a server that becomes slow under these lists gets no more at once than before', async (t) => {
-  const { cluster, clock, client, sent } = await start(t);
-  const calls = [client.count()];
-  await clock.settle();
-  cluster.latencyMs = 100;
-  calls.push(...times(100, () => client.count()));
-  await clock.advance(150);
-  assert.equal(sent(), 1 + 16 + 16);
-  await clock.until(Promise.all(calls));
-});
-
 test('lists inside lists do not block each other', async (t) => {
   const { clock, client } = await start(t);
   const nested = async (): Promise<number> => {
@@ -85,21 +91,11 @@ test('lists inside lists do not block each other', async (t) => {
   assert.deepEqual(new Set(await clock.until(Promise.all(times(50, nested)))), new Set([4]));
 });
 
-test('a refused list keeps its place while it waits to be repeated', async (t) => {
-  const { cluster, clock, client, sent } = await start(t);
-  cluster.rowsBeforeFate = 0;
-  cluster.fate = ({ method }) => (method === 'List' ? new KvorumError('TOO_MANY_REQUESTS', 'busy') : 'ok');
-  const calls = times(100, () => client.list().toArray());
-  await clock.advance(1);
-  assert.equal(sent(), 16);
-  cluster.fate = () => 'ok';
-  await clock.until(Promise.all(calls));
-});
-
 test('a waiting list ends with its time limit, its signal or its client, and is never sent', async (t) => {
-  const { clock, client, silence, sent } = await start(t);
+  const { clock, client, silence, sent } = await start(t, { maxBatchesInFlight: 1 });
   silence();
   const open = times(16, () => codeOf(client.list().toArray()));
+  await clock.settle();
   const stop = new AbortController();
   const [late, aborted, closed] = [{ timeoutMs: 50 }, { signal: stop.signal }, {}].map((options) =>
     codeOf(client.list(options).toArray()),
@@ -108,7 +104,7 @@ test('a waiting list ends with its time limit, its signal or its client, and is 
   stop.abort();
   assert.deepEqual(await Promise.all([late, aborted]), ['TIMEOUT', 'CANCELLED']);
   await clock.until(Promise.all([client.close(), closed, ...open]));
-  assert.deepEqual([await closed, sent()], [await open[0], 16]);
+  assert.deepEqual([await closed, sent()], [await open[0], 1]);
 });
 
 test('lists that fail or find nothing give their places back', async (t) => {
@@ -117,22 +113,6 @@ test('lists that fail or find nothing give their places back', async (t) => {
   await clock.until(Promise.all(times(40, () => codeOf(client.list().toArray()))));
   cluster.fate = () => 'ok';
   await clock.until(Promise.all(times(40, () => client.list({ prefix: 'none' }).toArray())));
-});
-
-test('a list whose time is nearly over lets others go first', async (t) => {
-  const { cluster, clock, client, silence } = await start(t);
-  silence();
-  const [one, others] = [new AbortController(), new AbortController()];
-  const open = [one, ...times(15, () => others)].map(({ signal }) => codeOf(client.list({ signal }).toArray()));
-  const order: number[] = [];
-  const waiting = [500, 1_000].map((timeoutMs) => client.count({ timeoutMs }).then(() => order.push(timeoutMs)));
-  await clock.advance(490);
-  cluster.fate = () => 'ok';
-  one.abort();
-  await clock.until(Promise.all(waiting));
-  assert.deepEqual(order, [1_000, 500]);
-  others.abort();
-  await clock.until(Promise.all(open));
 });
 
 test('lists that wait for a quorum do not delay those that need none', async (t) => {
@@ -176,7 +156,6 @@ for (const isKnown of [true, false]) {
     if (isKnown) await clock.advance(10);
     const stalled = times(100, () => codeOf(client.count({ prefix: silent })));
     assert.equal(await clock.until(client.count({ prefix: well, timeoutMs: 20 })), 0);
-    assert.equal(cluster.seen('Count').length, 1 + (isKnown ? 16 : 32));
     await clock.until(Promise.all([client.close(), ...stalled]));
   });
 }

@@ -1,0 +1,19 @@
+/** How one page of a list leads to the next. Clients and nodes must agree on it, or a node opens the list again. */
+import { keyAfter } from './key-range.js';
+import { Consistency, type ListPageResponse, type ListRequest } from './kvorum/v1/read.js';
+
+/** The request for the rows after this page. It is linearizable, so that a node that is behind waits for the revision. */
+export function requestAfter(request: ListRequest, page: ListPageResponse): ListRequest {
+  const { revision, cursor, pageToken, nextKey, count } = page;
+  return {
+    ...request,
+    ...(request.reverse ? { end: keyAfter(nextKey) } : { start: nextKey }),
+    consistency: Consistency.LINEARIZABLE,
+    maxStalenessMs: 0,
+    limit: request.limit === 0 ? 0 : request.limit - count,
+    forDelete: false,
+    revision,
+    cursor,
+    pageToken,
+  };
+}

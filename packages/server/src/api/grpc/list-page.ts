@@ -1,0 +1,75 @@
+/** ListPage, alone or in a batch: one page of a list, which stays open for the next call (`open-lists.ts`). */
+import { assert } from '@kvorum/core/base/assert.js';
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import type { Init } from '@kvorum/protocol';
+import { requestAfter } from '@kvorum/protocol/internal/list-pages.js';
+import type { ListPageResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import { roomFor } from '../../service/answer-room.js';
+import type { ReadBudget } from '../../service/batch.js';
+import { fullPages } from '../../service/list-pages.js';
+import { operations } from '../../service/operations/operations.js';
+import { answerFull } from '../../service/public-errors.js';
+import { listOptions } from './list.js';
+import type { MethodCall } from './method-row.js';
+import { closeList, type OpenList } from './open-lists.js';
+
+/** What the pages of a batch share. */
+export interface BatchLimits {
+  readonly budget: ReadBudget;
+  /** For each page. All pages are read before the budget can refuse one. */
+  readonly pageBytes: number;
+}
+
+export async function listPage(
+  given: ListRequest,
+  call: MethodCall,
+  batch?: BatchLimits,
+): Promise<Init<ListPageResponse>> {
+  const request = { ...given, prefix: given.prefix.slice(), start: given.start.slice(), end: given.end.slice() };
+  let list = batch === undefined ? call.openLists.take(call.caller, request) : undefined;
+  // A list has one line in the audit log, from when it was opened.
+  if (list !== undefined && call.audited !== undefined) call.audited.isCovered = true;
+  try {
+    if (request.close) return {};
+    list ??= await open(request, call, batch);
+    let page = await nextPage(list);
+    const { length } = page.rows;
+    if (batch !== undefined && batch.budget.bytesLeft < 0) throw answerFull();
+    if (batch !== undefined) batch.budget.bytesLeft -= length + page.nextKey.length;
+    const requestBytes = request.prefix.length + request.start.length + request.end.length;
+    const wait = roomFor(call, length)?.take(length, { bytes: requestBytes, isWritten: false });
+    if (wait !== undefined) {
+      // The page is dropped, and read again. Meanwhile the old list keeps its revision readable.
+      const again = { ...requestAfter(request, { ...page, count: 0 }), start: request.start, end: request.end };
+      const old = list;
+      page.rows = EMPTY_BYTES;
+      // One of several slots would also keep a page of each shard.
+      if (old.cursor !== '') closeList(old);
+      await wait;
+      list = await open(again, call, batch);
+      closeList(old);
+      page = await nextPage(list);
+    }
+    if (page.nextKey.length === 0 || (request.limit > 0 && page.count === request.limit)) return page;
+    page.pageToken = call.openLists.newToken();
+    call.openLists.keep(list, call.caller, requestAfter(request, page));
+    list = undefined;
+    return page;
+  } finally {
+    closeList(list);
+  }
+}
+
+async function open(request: ListRequest, call: MethodCall, batch: BatchLimits | undefined): Promise<OpenList> {
+  const options = { ...listOptions(request), page: { ...fullPages, firstBytes: batch?.pageBytes } };
+  const { revision, cursor, pages } = await call.execute(operations.list, request.keyspace, options, request.forDelete);
+  return { revision, cursor: cursor ?? '', pages: pages[Symbol.asyncIterator]() };
+}
+
+async function nextPage({ revision, cursor, pages }: OpenList) {
+  const next = await pages.next();
+  assert(next.done !== true, 'a list has a page until one says that it is the last');
+  const { rows, count, nextKey = EMPTY_BYTES } = next.value;
+  next.value.rows = EMPTY_BYTES;
+  return { rows, count, nextKey, revision, cursor, pageToken: 0 };
+}

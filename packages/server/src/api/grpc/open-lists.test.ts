@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decodeListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import { HELD_MS_MAX } from '../../compaction/limits.js';
+import { ManualClock } from '../../env/testing/manual-clock.js';
+import { MERGED_WEIGHT, OPEN_LISTS_MAX, OpenLists } from './open-lists.js';
+
+function start() {
+  const clock = new ManualClock();
+  const lists = new OpenLists(clock);
+  const closed: number[] = [];
+  const keep = (cursor = '') => {
+    const request = { ...decodeListRequest(new Uint8Array(0)), pageToken: lists.newToken() };
+    const pages = {
+      next: () => assert.fail(),
+      async return() {
+        closed.push(request.pageToken);
+        return { done: true, value: undefined } as const;
+      },
+    };
+    lists.keep({ revision: 1, cursor, pages }, { userId: 1 }, request);
+    return request;
+  };
+  return { clock, lists, closed, keep };
+}
+
+test('only the same caller with the same request gets a list, and only once', () => {
+  const { lists, keep } = start();
+  const request = keep();
+  const taken = [
+    lists.take({ userId: 2 }, request),
+    lists.take({ userId: 1 }, { ...request, reverse: true }),
+    lists.take({ userId: 1 }, request),
+    lists.take({ userId: 1 }, request),
+  ];
+  assert.deepEqual(
+    taken.map((list) => list?.revision),
+    [undefined, undefined, 1, undefined],
+  );
+});
+
+test('above the limit, the oldest lists are closed', () => {
+  const { closed, keep } = start();
+  for (let count = 0; count <= OPEN_LISTS_MAX; count += 1) keep();
+  assert.deepEqual(closed, [1]);
+  keep('of several slots');
+  assert.deepEqual(
+    closed,
+    Array.from({ length: 1 + MERGED_WEIGHT }, (_, at) => 1 + at),
+  );
+});
+
+test('a list is closed after five minutes, and when the node stops', () => {
+  const { clock, lists, closed, keep } = start();
+  keep();
+  clock.advance(HELD_MS_MAX - 1);
+  keep();
+  clock.advance(1);
+  assert.deepEqual(closed, [1]);
+  lists.close();
+  keep();
+  assert.deepEqual(closed, [1, 2, 3]);
+});

@@ -1,0 +1,105 @@
+/**
+ * Lists between two calls of ListPage. An open list keeps its revision readable, and its place in each shard.
+ *
+ * It is only a cache: the request for a page says all that is needed to open the list again, on any node. So the list
+ * that has waited longest is closed when there are too many. Compaction then waits for it as for any list that has
+ * stopped early (`held-revisions.ts`).
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { compareBytes } from '@kvorum/core/base/bytes.js';
+import { encodeListRequest, type ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import { HELD_MS_MAX } from '../../compaction/limits.js';
+import type { Clock, Timer } from '../../env/env.js';
+import type { Caller } from '../../rights/caller.js';
+import type { RowPage } from '../../service/list-pages.js';
+import { ignore } from '../../service/streams.js';
+
+/** A list of one shard keeps no rows while it waits. */
+export const OPEN_LISTS_MAX = 1_024;
+/** A list of several slots keeps a page of each shard, so it counts as this many. */
+export const MERGED_WEIGHT = 32;
+
+export interface OpenList {
+  readonly revision: number;
+  /** Empty unless it has several slots. */
+  readonly cursor: string;
+  readonly pages: AsyncIterator<RowPage>;
+}
+
+interface Waiting {
+  readonly list: OpenList;
+  readonly caller: Caller;
+  /** The encoded request that continues it. */
+  readonly request: Uint8Array;
+  readonly timer: Timer;
+}
+
+export class OpenLists {
+  readonly #clock: Clock;
+  /** By token, the oldest first. */
+  readonly #waiting = new Map<number, Waiting>();
+  #weight = 0;
+  #lastToken = 0;
+  #isClosed = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Each page has its own, so a request that is sent twice skips no rows. */
+  newToken(): number {
+    this.#lastToken += 1;
+    return this.#lastToken;
+  }
+
+  /** Keeps the list until this caller sends this request. */
+  keep(list: OpenList, caller: Caller, request: ListRequest): void {
+    const { pageToken } = request;
+    const timer = this.#clock.setTimer(HELD_MS_MAX, () => this.#close(pageToken));
+    this.#waiting.set(pageToken, { list, caller, request: encodeListRequest(request), timer });
+    this.#weight += weightOf(list);
+    this.#closeOldest();
+  }
+
+  /** Undefined unless the request continues a list of this caller. */
+  take(caller: Caller, request: ListRequest): OpenList | undefined {
+    const waiting = this.#waiting.get(request.pageToken);
+    if (waiting === undefined || !isDeepStrictEqual(waiting.caller, caller)) return undefined;
+    const isRest = compareBytes(waiting.request, encodeListRequest({ ...request, close: false })) === 0;
+    return isRest ? this.#remove(request.pageToken) : undefined;
+  }
+
+  /** Closes all lists, also those that come later. */
+  close(): void {
+    this.#isClosed = true;
+    this.#closeOldest();
+  }
+
+  #closeOldest(): void {
+    for (const token of this.#waiting.keys()) {
+      if (this.#weight <= OPEN_LISTS_MAX && !this.#isClosed) return;
+      this.#close(token);
+    }
+  }
+
+  #close(token: number): void {
+    closeList(this.#remove(token));
+  }
+
+  #remove(token: number): OpenList | undefined {
+    const waiting = this.#waiting.get(token);
+    if (waiting === undefined) return undefined;
+    this.#waiting.delete(token);
+    this.#weight -= weightOf(waiting.list);
+    waiting.timer.cancel();
+    return waiting.list;
+  }
+}
+
+export function closeList(list: OpenList | undefined): void {
+  list?.pages.return?.().catch(ignore);
+}
+
+function weightOf({ cursor }: OpenList): number {
+  return cursor === '' ? 1 : MERGED_WEIGHT;
+}
