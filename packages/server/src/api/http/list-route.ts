@@ -19,7 +19,7 @@ import type { Exchange } from './exchange.js';
 import { invalid, invalidWith } from './invalid.js';
 import { keyTooLarge, readOptions, readParameters } from './kv-routes.js';
 import { LIST_CHUNK_CHARS } from './limits.js';
-import { previewJson, rowJson, withValues } from './ndjson.js';
+import { pageFields, previewJson, rowJson, withValues } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
 import { parseBytes, parseFlag, parseLimit, parseText, type QueryOf } from './query.js';
 import { route } from './route.js';
@@ -141,8 +141,9 @@ async function sendListing(exchange: Exchange, listing: Listing, query: Query): 
     if (exchange.isGone) return;
     exchange.begin(200, [...headers, 'X-Kvorum-Revision', String(revision)]);
     for (; page.done !== true; page = await pages.next()) {
+      const field = pageFields();
       for (const row of page.value) {
-        const line = lines.next(preview === true ? previewJson(row) : rowJson(row, keys === true));
+        const line = lines.next(preview === true ? previewJson(row) : rowJson(row, keys === true, field));
         for (const piece of withValues(line, row.value)) if (writer.add(piece) && !(await writer.flush())) return;
       }
       if (exchange.isGone) return;

@@ -13,11 +13,13 @@ const PREVIEW_BYTES = 200;
 const PIECE_BYTES = 16 * 1024;
 /** Stands for the field of a large value. JSON never has this character. */
 const LARGE_VALUE = '\0';
+const NOT_ASCII = /[\x80-\xff]/;
 
 /** Send it through {@link withValues}. */
-export function rowJson(kv: KeyValue, isKeysOnly: boolean): string {
-  const value = isKeysOnly ? '' : `${valueField(kv.value)},`;
-  return `{${byteField('key', kv.key)},${value}${revisionFields(kv)}${lifetimeField(kv)}}`;
+export function rowJson(kv: KeyValue, isKeysOnly: boolean, field = byteField): string {
+  const key = field('key', kv.key);
+  const value = isKeysOnly ? '' : `${isLarge(kv.value) ? LARGE_VALUE : field('value', kv.value)},`;
+  return `{${key},${value}${revisionFields(kv)}${lifetimeField(kv)}}`;
 }
 
 /** Send its JSON through {@link withValues}. */
@@ -86,4 +88,24 @@ export function byteField(name: 'key' | 'value', bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (isUtf8(buffer)) return `"${name}":${JSON.stringify(buffer.toString('utf8'))}`;
   return `"${name}Base64":"${buffer.toString('base64')}"`;
+}
+
+/**
+ * {@link byteField} for the rows of one page, in their order. Checking and decoding each field by itself would take most
+ * of a list's time. So this decodes a piece of the page at once, and cuts fields out of it if they are ASCII.
+ */
+export function pageFields(): typeof byteField {
+  let piece = { buffer: undefined as ArrayBufferLike | undefined, start: 0, text: '' };
+  return (name, bytes) => {
+    const { buffer, byteOffset, length } = bytes;
+    if (length === 0 || length > PIECE_BYTES) return byteField(name, bytes);
+    if (buffer !== piece.buffer || byteOffset < piece.start || byteOffset + length > piece.start + piece.text.length) {
+      const text = Buffer.from(buffer, byteOffset, Math.min(PIECE_BYTES, buffer.byteLength - byteOffset)).toString(
+        'latin1',
+      );
+      piece = { buffer, start: byteOffset, text };
+    }
+    const text = piece.text.slice(byteOffset - piece.start, byteOffset - piece.start + length);
+    return NOT_ASCII.test(text) ? byteField(name, bytes) : `"${name}":${JSON.stringify(text)}`;
+  };
 }
