@@ -12,7 +12,7 @@ import { hideFromTraces, traceMethods } from './base/spans.js';
 import type { Kv } from './kv-interface.js';
 import type { KeyList } from './kv/key-list.js';
 import type { Lease, LeaseInfo, LeaseOptions } from './kv/leases.js';
-import { countKeys, type ListDeps, type ListOptions, listKeys } from './kv/list.js';
+import { countKeys, getPage, type ListDeps, type ListOptions, listKeys } from './kv/list.js';
 import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
 import { type Entries, setMany, type SetManyOptions, type SetManyResult } from './kv/set-many.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
@@ -178,7 +178,8 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   getMany(keys: readonly Bytes[], options: ReadOptions = none): Promise<(KeyValue | undefined)[]> {
-    return getMany(this, this.#verbs, keys, options);
+    const get = this.get.bind(this);
+    return getMany({ get, getPage: (some, more) => getPage(this.#listDeps(), some, more) }, this.#verbs, keys, options);
   }
 
   setMany(entries: Entries, options: SetManyOptions = none): Promise<SetManyResult> {

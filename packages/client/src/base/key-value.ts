@@ -34,7 +34,7 @@ export type MetaFields = KeyMeta & { readonly ttlMs?: number };
 export class KeyValue implements KeyMeta {
   /** The key as bytes. */
   readonly key: Uint8Array;
-  /** Empty if the key was listed with `keysOnly`. In a list, it is a view of its page: copy it to keep it for long. */
+  /** Empty if the key was listed with `keysOnly`. From a list or `getMany`, it is a view of its page: copy it to keep it for long. */
   readonly value: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;

@@ -17,8 +17,8 @@ const SINGLES_AHEAD_MAX = 64;
 
 function bytesOf(operation: Operation): number {
   if (operation.kind === 'list') {
-    const { prefix, start, end } = operation.list.request;
-    return prefix.length + start.length + end.length;
+    const { prefix, start, end, keys } = operation.list.request;
+    return keys.reduce((sum, key) => sum + CALL_BYTES + key.length, prefix.length + start.length + end.length);
   }
   if (operation.kind !== 'write') return operation.kind === 'single' ? 0 : operation.key.length;
   const { key, value, bytes } = operation.request;

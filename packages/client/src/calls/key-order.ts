@@ -130,6 +130,12 @@ export class KeyOrder {
     return writes.length === 0 ? undefined : new Promise((resolve) => whenOver(writes, resolve));
   }
 
+  isBeingWritten(key: Uint8Array): boolean {
+    return (
+      !this.#keys.isEmpty && this.#keys.overlapping({ bytes: key, isPrefix: false }).some(({ lastWrite }) => lastWrite)
+    );
+  }
+
   /** A transaction with a prefix is also a write of all open keys and prefixes that overlap it. */
   #openAll(spans: readonly KeySpan[]): OpenKey[] {
     const keys = spans.map(({ bytes, isPrefix }) => this.#keys.open(bytes, isPrefix));

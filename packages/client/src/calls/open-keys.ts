@@ -86,6 +86,10 @@ export class OpenKeys {
     this.#byBeginning = undefined;
   }
 
+  get isEmpty(): boolean {
+    return this.#size === 0;
+  }
+
   /** An entry may be there twice. For a prefix, this looks at all entries, unless it is one of many open ones. */
   overlapping(span: KeySpan): OpenKey[] {
     const { bytes, isPrefix } = span;

@@ -20,13 +20,14 @@ import { showCaller } from '../base/caller-line.js';
 import { Deferred } from '../base/deferred.js';
 import type { ClientDeps } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
-import { type KeyValue, listedRow } from '../base/key-value.js';
+import { KeyValue, listedRow } from '../base/key-value.js';
 import { tracedPages } from '../base/spans.js';
 import type { KeyOrder } from '../calls/key-order.js';
 import { spanOf } from '../calls/key-span.js';
 import { isNewest, type ListCall, type ListOperation, newOperation } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
+import { ORDER_LEVEL } from '../servers/resolver.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyList, type ListPosition } from './key-list.js';
@@ -79,6 +80,8 @@ interface Page {
 const ADVANCE_MS = 4_000;
 /** It can do so, and notice its signal, only between the parts that it gives to its reader. */
 const ROWS_AT_ONCE = 100;
+/** A page of so many given keys has its own message. */
+const KEYS_ALONE_MIN = 128;
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
@@ -99,6 +102,32 @@ export async function countKeys(list: ListDeps, options: ListOptions, shallow = 
   } catch (error) {
     return showCaller(error);
   }
+}
+
+/**
+ * The rows of the first of these keys; undefined for a missing one. Gets have to read the others. They also read keys
+ * that must wait for writes, go to their shards, or may meet a node of 0.6.0: then this returns undefined.
+ */
+export function getPage(
+  list: ListDeps,
+  wanted: readonly Bytes[],
+  options: ReadOptions,
+): Promise<(KeyValue | undefined)[]> | undefined {
+  const { servers, order, verbs } = list;
+  if (servers.shards !== undefined || servers.featureLevel < ORDER_LEVEL) return undefined;
+  const read = readFields(options);
+  const keys = wanted.map((key) => verbs.prefix.key(key));
+  if (isNewest(read) && keys.some((key) => order?.isBeingWritten(key))) return undefined;
+  const first = firstCall(list, options, undefined);
+  // A probe reads the key `start`.
+  const call = { ...first, request: { ...first.request, start: keys[0] ?? first.request.start, keys } };
+  return send(list, call, timeoutOf(options, verbs.timeoutMs), options.signal, (page: ListPageResponse) =>
+    rowsIn(page).map((row) =>
+      row.version === 0
+        ? undefined
+        : new KeyValue(verbs.prefix.strip(row.key), row.value, row, page.revision, row.ttlMs),
+    ),
+  );
 }
 
 /** Asks for the next page while the reader has the present one. */
@@ -161,11 +190,14 @@ function untilPage(
 function fetchPage(list: ListDeps, call: ListCall, timeoutMs: number, signal: AbortSignal | undefined): Promise<Page> {
   return send(list, call, timeoutMs, signal, (page: ListPageResponse) => {
     const { revision, cursor, pageToken } = page;
-    // A view would keep all pages of the batch in memory.
-    const { rows } = decodeRows(page.rows.buffer.byteLength > 2 * page.rows.length ? copyOf(page.rows) : page.rows);
     const next = pageToken === 0 ? undefined : { ...call, request: requestAfter(call.request, page) };
-    return { position: cursor === '' ? revision : cursor, revision, rows, next };
+    return { position: cursor === '' ? revision : cursor, revision, rows: rowsIn(page), next };
   });
+}
+
+function rowsIn({ rows }: ListPageResponse): readonly Row[] {
+  // A view would keep all pages of the batch in memory.
+  return decodeRows(rows.buffer.byteLength > 2 * rows.length ? copyOf(rows) : rows).rows;
 }
 
 /**
@@ -195,6 +227,8 @@ function send<Response, Result>(
       resolve: (response) => resolve(convert(response as Response)),
       reject,
     });
+    // The server then reads one page while this program decodes another.
+    operation.isAlone = call.request.keys.length >= KEYS_ALONE_MIN;
     verbs.dispatcher.submit(operation, signal);
   });
 }
@@ -231,6 +265,7 @@ function firstCall(
     forDelete: isForDelete === true,
     pageToken: 0,
     close: false,
+    keys: [],
   };
   return { request, count, server: undefined, history: revision === 0 ? undefined : servers.history };
 }

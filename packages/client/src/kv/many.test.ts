@@ -60,7 +60,7 @@ test('getMany reads a long list in groups, so that no read times out while it wa
     open.now -= 1;
     return { key, value: '' } as unknown as KeyValue;
   };
-  const rows = await getMany({ get }, plain, keys, {});
+  const rows = await getMany({ get, getPage: () => undefined }, plain, keys, {});
   assert.deepEqual(
     rows.map((row) => row?.key),
     keys,

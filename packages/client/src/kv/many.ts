@@ -1,6 +1,7 @@
-/** Calls for many keys, made of single calls that are sent in batches. */
+/** Calls for many keys, made of pages and of single calls that are sent in batches. */
 import { hasTag, slotOf } from '@kvorum/protocol';
 import { type Bytes, toBytes } from '../base/bytes.js';
+import { showCaller } from '../base/caller-line.js';
 import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
@@ -12,6 +13,14 @@ import type { ListOptions } from './list.js';
 import type { VerbDeps } from './verb-deps.js';
 
 export type SlotDeps = Pick<VerbDeps, 'prefix' | 'isSharded' | 'clock'>;
+
+type Found = KeyValue | undefined;
+
+interface KeyReader {
+  get(key: Bytes, options: ReadOptions): Promise<Found>;
+  /** The rows of the first keys. Undefined if these keys cannot be read as a page. */
+  getPage(keys: readonly Bytes[], options: ReadOptions): Promise<Found[]> | undefined;
+}
 
 export interface ManyDeps {
   delete(key: Bytes, options: WriteOptions): Promise<DeleteResult>;
@@ -38,14 +47,18 @@ export const BATCH_KEYS = 1_000;
 
 /** How many reads wait at once. Their time runs while they wait, so all of a long list could not finish in it. */
 const READS_MAX = 10_000;
-/** One batch. It shows how large the values are. */
-const FIRST_READS = 256;
+const PAGE_KEYS = 256;
+/** Fewer keys gain nothing from a page. */
+const PAGE_KEYS_MIN = 16;
+const PAGE_KEY_CHARS = 64 * 1024;
+/** It shows how large the values are. */
+const FIRST_READS = PAGE_KEYS;
 /** Approximate size of a read besides key and value. */
 const READ_BYTES = 32;
 
 /** Reads the keys in groups. The timeout applies to each group. */
 export async function getMany(
-  client: { get(key: Bytes, options: ReadOptions): Promise<KeyValue | undefined> },
+  client: KeyReader,
   slots: SlotDeps,
   keys: readonly Bytes[],
   options: ReadOptions,
@@ -65,11 +78,10 @@ export async function getMany(
   const size = new StepSize();
   for (let count = FIRST_READS; rows.length < wanted.length; ) {
     const beganMs = slots.clock.nowMs();
-    const group = await Promise.all(
-      wanted.slice(rows.length, rows.length + count).map((key) => client.get(key, options)),
-    );
+    const pages = pagesOf(wanted.slice(rows.length, rows.length + count));
+    const group = await Promise.all(pages.map((page) => readPage(client, page, options)));
     let bytes = 0;
-    for (const row of group) {
+    for (const row of group.flat()) {
       rows.push(row);
       bytes += READ_BYTES + (row === undefined ? 0 : row.key.length + row.value.length);
     }
@@ -78,6 +90,26 @@ export async function getMany(
     count = Math.min(READS_MAX, GROWTH_MAX * count, Math.ceil((count * size.bytes) / bytes));
   }
   return rows;
+}
+
+/** Keys of any length fit into the request of a page. */
+function pagesOf(keys: readonly Bytes[]): Bytes[][] {
+  const pages: Bytes[][] = [];
+  let [page, length]: [Bytes[], number] = [[], 0];
+  for (const key of keys) {
+    if (page.length === 0) pages.push(page);
+    page.push(key);
+    // An invalid key is refused later.
+    length += key?.length || 0;
+    if (page.length === PAGE_KEYS || length >= PAGE_KEY_CHARS) [page, length] = [[], 0];
+  }
+  return pages;
+}
+
+async function readPage(client: KeyReader, keys: readonly Bytes[], options: ReadOptions): Promise<Found[]> {
+  const page = keys.length < PAGE_KEYS_MIN ? undefined : client.getPage(keys, options);
+  const rows = page === undefined ? [] : await page.catch(showCaller);
+  return rows.concat(await Promise.all(keys.slice(rows.length).map((key) => client.get(key, options))));
 }
 
 /** Deletes the keys that exist now. Keys that are created meanwhile stay. */

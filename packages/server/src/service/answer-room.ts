@@ -134,6 +134,15 @@ export class AnswerRoom {
     return this.#wait(request, leave);
   }
 
+  /** Like {@link take}, but returns false in place of a wait. */
+  tryToTake(bytes: number): boolean {
+    if (this.#isClosed || !(this.isHolding || this.#pool.hasRoom(this.#payer.account, this.#payer.connection)))
+      return false;
+    this.#bytes += bytes;
+    this.#hold();
+    return true;
+  }
+
   /** For a read that has room, after each slice. Returns a promise only if it has to wait, or fails. */
   growTo(bytes: number, request: () => WaitingRequest): Promise<void> | undefined {
     // Others have its room now.

@@ -36,7 +36,7 @@ test('each operation has the rule that was reviewed', () => {
       .sort()
       .join(' ');
   assert.deepEqual(['keys', 'user', 'writer', 'operate', 'backup'].map(needs), [
-    'count delete expire get increment list position put range txn waitUnclaimed watch wholeTxn',
+    'count delete expire get getPage increment list position put range txn waitUnclaimed watch wholeTxn',
     'closeSession findKeyspace keepLease keepSession listLeaseKeys listLeases openSession revokeLease',
     'grantLease',
     'compact',
@@ -238,5 +238,5 @@ test('old rights are enough only for requests that accept old data', () => {
   const success = [{ kind: 'delete', key, rangeEnd: undefined }] as const;
   assert.equal(wholeTxn.acceptsOldData?.({ txn: { compares, success, failure }, consistency: 'serializable' }), false);
   const names = Object.values(operations).flatMap((row) => (row.acceptsOldData === undefined ? [] : row.name));
-  assert.equal(names.sort().join(' '), 'backup count findKeyspace get hashRecords list range wholeTxn');
+  assert.equal(names.sort().join(' '), 'backup count findKeyspace get getPage hashRecords list range wholeTxn');
 });

@@ -21,6 +21,7 @@ export function trustedExecute(execute: Execute, misreader: { readonly hasMisrea
     trusted.set(row, change);
   };
   after(operations.get, check);
+  after(operations.getPage, check);
   after(operations.count, check);
   after(operations.listLeaseKeys, check);
   after(operations.listLeases, checked);

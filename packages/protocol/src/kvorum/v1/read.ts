@@ -206,6 +206,11 @@ export interface ListRequest {
   readonly pageToken: number;
   /** With `page_token`: closes that list. The answer is empty. */
   readonly close: boolean;
+  /**
+   * Only for ListPage, from feature level 8: reads these keys in place of a range, up to 1,000 of one slot. The page has
+   * a row for each of its first `count` keys, with `version` 0 if the key is missing. Read the other keys with Get.
+   */
+  readonly keys: readonly Uint8Array[];
 }
 
 const emptyListRequest: ListRequest = {
@@ -224,6 +229,7 @@ const emptyListRequest: ListRequest = {
   forDelete: false,
   pageToken: 0,
   close: false,
+  keys: [],
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -232,6 +238,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.keys) writer.list(266, message.keys);
   if (message.close) writer.bool(240, message.close);
   if (message.pageToken) writer.uint64Number(232, message.pageToken);
   if (message.forDelete) writer.bool(208, message.forDelete);
@@ -269,6 +276,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let forDelete = base.forDelete;
   let pageToken = base.pageToken;
   let close = base.close;
+  const keys: Uint8Array[] = base === emptyListRequest ? [] : (base.keys as Uint8Array[]);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -287,10 +295,11 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 208: forDelete = reader.bool(); break;
       case 232: pageToken = reader.uint64Number(); break;
       case 240: close = reader.bool(); break;
+      case 266: keys.push(reader.item().bytes()); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete, pageToken, close };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete, pageToken, close, keys };
 }
 
 /**
@@ -406,6 +415,8 @@ export interface Row {
   readonly value: Uint8Array;
   /** May be 0 although the key has a lease; use `has_lease`. */
   readonly lease: bigint;
+  /** Only with `keys`, as in GetResponse. */
+  readonly ttlMs: number;
   /** Only with `lifetimes`, as in GetResponse. */
   readonly expiresAtMs: number;
   readonly hasLease: boolean;
@@ -418,6 +429,7 @@ const emptyRow: Row = {
   version: 0,
   value: EMPTY_BYTES,
   lease: 0n,
+  ttlMs: 0,
   expiresAtMs: 0,
   hasLease: false,
 };
@@ -430,6 +442,7 @@ export function encodeRow(message: Init<Row>): Uint8Array {
 export function writeRow(writer: ProtoWriter, message: Init<Row>): void {
   if (message.hasLease) writer.bool(184, message.hasLease);
   if (message.expiresAtMs) writer.uint64Number(176, message.expiresAtMs);
+  if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
   if (message.lease) writer.uint64(48, message.lease);
   if (message.value?.length) writer.bytes(42, message.value);
   if (message.version) writer.uint64Number(32, message.version);
@@ -449,6 +462,7 @@ export function readRow(reader: ProtoReader, base: Row = emptyRow): Row {
   let version = base.version;
   let value = base.value;
   let lease = base.lease;
+  let ttlMs = base.ttlMs;
   let expiresAtMs = base.expiresAtMs;
   let hasLease = base.hasLease;
   while (reader.at < reader.end) {
@@ -460,12 +474,13 @@ export function readRow(reader: ProtoReader, base: Row = emptyRow): Row {
       case 32: version = reader.uint64Number(); break;
       case 42: value = reader.bytes(); break;
       case 48: lease = reader.uint64(); break;
+      case 96: ttlMs = reader.uint64Number(); break;
       case 176: expiresAtMs = reader.uint64Number(); break;
       case 184: hasLease = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, createRevision, modRevision, version, value, lease, expiresAtMs, hasLease };
+  return { key, createRevision, modRevision, version, value, lease, ttlMs, expiresAtMs, hasLease };
 }
 
 /** Counts the keys that begin with `prefix` and are in [start, end). The fields are those of ListRequest. */

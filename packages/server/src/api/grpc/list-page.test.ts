@@ -119,6 +119,17 @@ for (const keyspace of ['', 'sharded']) {
   });
 }
 
+test('a page of given keys ends before one that does not fit, and refuses keys without a right', async (t) => {
+  const { rights, page } = await start(t, 3, 100_000);
+  const keys = ['k10001', 'none', 'k10000', 'k10002', 'none'].map(bytes);
+  const found = await page({ ...all, keys });
+  assert.deepEqual([found.count, keysIn(found), found.pageToken], [3, ['k10001', '', 'k10000'], 0]);
+  await assert.rejects(page({ ...all, keys: keysOf(1_001).map(bytes) }), { code: 3 });
+  await addUser(rights, 'ann', ['read', 'k']);
+  await enable(rights);
+  await assert.rejects(page({ ...all, keys }, 'ann'), { code: 7 });
+});
+
 test('a page that finds no memory waits, and is read again at its revision', async (t) => {
   const { node, execute, fill } = await start(t, 1, 100_000);
   const clock = new ManualClock();

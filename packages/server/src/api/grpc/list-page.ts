@@ -6,12 +6,13 @@ import { requestAfter } from '@kvorum/protocol/internal/list-pages.js';
 import type { ListPageResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { roomFor } from '../../service/answer-room.js';
 import type { ReadBudget } from '../../service/batch.js';
-import { fullPages } from '../../service/list-pages.js';
+import { fullPages, PAGE_BYTES_MAX } from '../../service/list-pages.js';
 import { operations } from '../../service/operations/operations.js';
 import { answerFull } from '../../service/public-errors.js';
 import { listOptions } from './list.js';
 import type { MethodCall } from './method-row.js';
 import { closeList, type OpenList } from './open-lists.js';
+import { readOptions } from './requests.js';
 
 /** What the pages of a batch share. */
 export interface BatchLimits {
@@ -25,6 +26,7 @@ export async function listPage(
   call: MethodCall,
   batch?: BatchLimits,
 ): Promise<Init<ListPageResponse>> {
+  if (given.keys.length > 0) return pageOfKeys(given, call, batch);
   const request = { ...given, prefix: given.prefix.slice(), start: given.start.slice(), end: given.end.slice() };
   let list = batch === undefined ? call.openLists.take(call.caller, request) : undefined;
   // A list has one line in the audit log, from when it was opened.
@@ -58,6 +60,19 @@ export async function listPage(
   } finally {
     closeList(list);
   }
+}
+
+/** A page that finds no memory has no rows: the gets for its keys then wait for some. */
+async function pageOfKeys(
+  request: ListRequest,
+  call: MethodCall,
+  batch?: BatchLimits,
+): Promise<Init<ListPageResponse>> {
+  const keys = request.keys.map((key) => key.slice());
+  const asked = { keys, options: readOptions(request), bytesMax: batch?.pageBytes ?? PAGE_BYTES_MAX };
+  const { rows, count, revision } = await call.execute(operations.getPage, request.keyspace, asked);
+  if (batch !== undefined) batch.budget.bytesLeft -= rows.length;
+  return roomFor(call, rows.length)?.tryToTake(rows.length) === false ? { revision } : { rows, count, revision };
 }
 
 async function open(request: ListRequest, call: MethodCall, batch: BatchLimits | undefined): Promise<OpenList> {

@@ -303,3 +303,18 @@ test('the limit drops no line that the options ask for', async () => {
   assert.deepEqual([found.length, log.lostLines], [1_000, 0]);
   assert.equal(found.filter(({ hasPriority }) => hasPriority).length, LARGE_LINES_PER_SOURCE);
 });
+
+test('each key of getMany has one line, and so has a list of several pages', async (t) => {
+  const { kv, take } = await start(t, { audit: 'all', auditPrefixes: 'a/' });
+  const keys = Array.from({ length: 20 }, (_, at) => `a/${at}`);
+  await Promise.all(keys.map((key) => kv.set(key, 'x'.repeat(50_000))));
+  await take(keys.length);
+  await kv.getMany(['other', ...keys]);
+  await kv.list({ prefix: 'a/' }).toArray();
+  await kv.count();
+  assert.deepEqual(await take(keys.length + 2), [
+    ...keys.map((key) => ({ operation: 'get', ...ok, key })),
+    { operation: 'list', ...ok, prefix: 'a/' },
+    { operation: 'count', ...ok, prefix: '' },
+  ]);
+});

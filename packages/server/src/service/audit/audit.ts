@@ -15,6 +15,7 @@ import type { Authorizer } from '../authorizer.js';
 import type { ListOptions, TxnResult } from '../kv-service.js';
 import type { PagedList } from '../list-pages.js';
 import { type Operation, overlap } from '../operation.js';
+import type { KeysRequest } from '../operations/get-page.js';
 import { rangeOf } from '../operations/list-operations.js';
 import { operations } from '../operations/operations.js';
 import { LOCAL_OWNER, ownerName } from '../owner.js';
@@ -39,6 +40,11 @@ export interface AuditDeps {
 }
 
 type AnyOperation = Operation<unknown, unknown>;
+
+interface KeyResult {
+  readonly revision: number;
+  readonly count?: number;
+}
 
 interface KnownSender extends Sender {
   readonly caller: Caller;
@@ -154,9 +160,10 @@ export class Audit {
     const isChange = operation.access !== 'read';
     if (!this.#takes(isChange, call)) return;
     const key = operation.onlyKey?.(request);
-    if (key !== undefined) {
-      if (!this.isNarrowed || this.#overlaps({ start: key, end: keyAfter(key) }))
-        this.#followKey(operation, shownBytes(key), call, running as Promise<{ readonly revision: number }>);
+    if (key !== undefined) return this.#followKey(operation, key, call, running as Promise<KeyResult>);
+    if (operation.name === operations.getPage.name) {
+      for (const [at, each] of (request as KeysRequest).keys.entries())
+        this.#followKey(operations.get, each, call, running as Promise<KeyResult>, at);
       return;
     }
     const [range] = operation.ranges(request);
@@ -179,13 +186,19 @@ export class Audit {
     );
   }
 
-  /** Plain puts and gets. Their lines are joined from parts, because `JSON.stringify` would double their cost. */
+  /**
+   * Plain puts and gets. Their lines are joined from parts, because `JSON.stringify` would double their cost.
+   * @param at its position in a page, which may end before it
+   */
   #followKey(
-    { name, access }: AnyOperation,
-    key: string,
+    { name, access }: Pick<AnyOperation, 'name' | 'access'>,
+    stored: Uint8Array,
     call: Call,
-    running: Promise<{ readonly revision: number }>,
+    running: Promise<KeyResult>,
+    at = 0,
   ): void {
+    if (this.isNarrowed && !this.#overlaps({ start: stored, end: keyAfter(stored) })) return;
+    const key = shownBytes(stored);
     const { keyspace } = call;
     const sender = this.#senderOfLine(call);
     if (sender.head?.operation !== name || sender.head.keyspace !== keyspace) {
@@ -194,7 +207,9 @@ export class Audit {
     }
     const { bytes } = sender.head;
     running.then(
-      ({ revision }) => this.log.writeKey(bytes, key, revision),
+      ({ revision, count = 1 }) => {
+        if (at < count) this.log.writeKey(bytes, key, revision);
+      },
       (error: unknown) => {
         const line = { ...newLine(sender, name, shownKeyspace(keyspace)), key };
         setFailure(line, error, access !== 'read');

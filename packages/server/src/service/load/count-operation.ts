@@ -24,6 +24,8 @@ const PACKING_BYTES = 14;
 
 /** A count reads only the index. */
 const COUNTED_KEY_WORK = 32;
+/** A key of a page costs half as much as a get. */
+const FOUND_KEY_WORK = 2_048;
 
 /** What a request costs besides its rows and bytes, in puts of a batch. Default: 1. */
 export const requestCosts: Readonly<Record<string, number | undefined>> = {
@@ -43,6 +45,15 @@ const writeLease = (sender: Sender, keyspace: string): void => {
 
 const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof operations)[Name]> } = {
   get: (sender, keyspace, { key }) => sender.count('read', keyspace, key, 0, key.length),
+  getPage(sender, keyspace, { keys }, running) {
+    running.then(
+      ({ count, bytes }) => {
+        for (const key of keys.slice(0, count)) sender.count('read', keyspace, key, 0, Math.round(bytes / count));
+        sender.noteWork(count * FOUND_KEY_WORK);
+      },
+      () => read(sender, keyspace),
+    );
+  },
   put: (sender, keyspace, { key, value }) => sender.count('write', keyspace, key, 0, key.length + value.length),
   delete: writeKey,
   increment: writeKey,

@@ -308,12 +308,12 @@ async function readAfterDelete(
 }
 
 /** A key that was stored below feature level 3 may name a lease that does not exist. */
-function hasDeadline({ deadlineMs, lease }: Row, machine: StateMachine): boolean {
+export function hasDeadline({ deadlineMs, lease }: Row, machine: StateMachine): boolean {
   return lease === 0n ? deadlineMs !== 0 : machine.lease(lease) !== undefined;
 }
 
 /** Whether a key with a deadline, its own or its lease's, has expired. */
-function isPast({ deadlineMs, lease }: Row, machine: StateMachine, now: ShardTimes | undefined): boolean {
+export function isPast({ deadlineMs, lease }: Row, machine: StateMachine, now: ShardTimes | undefined): boolean {
   if (now === undefined) return false;
   return lease === 0n ? deadlineMs <= now.keyMs : (machine.lease(lease)?.deadlineMs ?? 0) <= now.shardMs;
 }

@@ -89,6 +89,7 @@ const examples = [
   example(operations.waitUnclaimed, jobs, 'read j/..j0', 'read m/..m0'),
   example(operations.hashRecords, {}, 'read ..'),
   example(operations.position, { prefix: key, ageMs: 1 }, 'read k..l'),
+  example(operations.getPage, { keys: [key, bytes('m')], options: {}, bytesMax: 1 }, 'read k..k\0', 'read m..m\0'),
   example(operations.list, {}, 'read ..'),
   example(operations.list, { prefix: key, from: bytes('k1'), end: bytes('k5') }, 'read k1..k5'),
   example(operations.list, { prefix: key, from: bytes('a'), end: bytes('z') }, 'read k..l'),

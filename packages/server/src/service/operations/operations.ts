@@ -2,6 +2,7 @@
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { waitUnclaimed } from './claims.js';
+import { getPage } from './get-page.js';
 import { keyOperations } from './key-operations.js';
 import type { Backup, BackupOptions, CompactResult, Watch, WatchOptions } from '../kv-service.js';
 import { leaseOperations } from './lease-operations.js';
@@ -49,6 +50,7 @@ export const operations = {
   ...leaseOperations,
   ...sessionOperations,
   ...rangeOperations,
+  getPage,
   txn,
   waitUnclaimed,
   hashRecords,
