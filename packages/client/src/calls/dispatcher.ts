@@ -433,7 +433,8 @@ export class Dispatcher {
       answerMarginMs,
       extraMs,
       historyId: this.#servers.history.id,
-      sendsAtOnce: operations.length >= AT_ONCE_CALLS_MIN,
+      // The server reads the next page while the program has the present one.
+      sendsAtOnce: operations.length >= AT_ONCE_CALLS_MIN || lane === Lane.nextPage,
     };
   }
 

@@ -176,7 +176,6 @@ export interface ListOperation<Response = ListPageResponse | CountResponse> exte
   readonly kind: 'list';
   readonly isOrdered?: false;
   readonly list: ListCall;
-  /** Throws if the rows can't be decoded. */
   resolve(response: Response): void;
 }
 

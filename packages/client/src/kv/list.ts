@@ -3,11 +3,12 @@
  * the first, and the key at which the list goes on, so any server can answer them without gaps or repeats. The server
  * merges a list of several slots, which has a cursor in place of the revision.
  */
+import { ProtoReader } from '@kvorum/protocol';
 import { requestAfter } from '@kvorum/protocol/internal/list-pages.js';
 import {
   Consistency,
   type CountResponse,
-  decodeRows,
+  readRow,
   type ListPageResponse,
   type ListRequest,
   type Row,
@@ -70,8 +71,7 @@ interface Page {
   /** The revision or the cursor. */
   readonly position: ListPosition;
   readonly revision: number;
-  /** Their keys and values are views of the page. */
-  readonly rows: readonly Row[];
+  readonly rows: ProtoReader;
   /** Undefined after the last page. */
   readonly next: ListCall | undefined;
 }
@@ -122,7 +122,7 @@ export function getPage(
   // A probe reads the key `start`.
   const call = { ...first, request: { ...first.request, start: keys[0] ?? first.request.start, keys } };
   return send(list, call, timeoutOf(options, verbs.timeoutMs), options.signal, (page: ListPageResponse) =>
-    rowsIn(page).map((row) =>
+    takeRows(rowsIn(page), keys.length, (row) =>
       row.version === 0
         ? undefined
         : new KeyValue(verbs.prefix.strip(row.key), row.value, row, page.revision, row.ttlMs),
@@ -152,9 +152,9 @@ async function* rowsOf(
       // The reader gets its error with the next page.
       ahead?.catch(() => undefined);
       let shownMs = next === undefined ? 0 : clock.nowMs();
-      for (let at = 0; at < rows.length; at += ROWS_AT_ONCE) {
-        if (at > 0) requireOpen(list, signal);
-        yield rows.slice(at, at + ROWS_AT_ONCE).map((row) => listedRow(prefix.strip(row.key), row, revision));
+      while (rows.at < rows.end) {
+        if (rows.at > 0) requireOpen(list, signal);
+        yield takeRows(rows, ROWS_AT_ONCE, (row) => listedRow(prefix.strip(row.key), row, revision));
         if (next === undefined || clock.nowMs() - shownMs < ADVANCE_MS) continue;
         shownMs = clock.nowMs();
         notify(list, next, { pageToken: 0, limit: 1, keysOnly: true });
@@ -195,9 +195,24 @@ function fetchPage(list: ListDeps, call: ListCall, timeoutMs: number, signal: Ab
   });
 }
 
-function rowsIn({ rows }: ListPageResponse): readonly Row[] {
+function rowsIn({ rows }: ListPageResponse): ProtoReader {
   // A view would keep all pages of the batch in memory.
-  return decodeRows(rows.buffer.byteLength > 2 * rows.length ? copyOf(rows) : rows).rows;
+  return new ProtoReader(rows.buffer.byteLength > 2 * rows.length ? copyOf(rows) : rows);
+}
+
+/** Decodes the next rows, as views. The rows of a whole page would live long enough to burden the garbage collector. */
+function takeRows<Shown>(page: ProtoReader, countMax: number, show: (row: Row) => Shown): Shown[] {
+  const rows: Shown[] = [];
+  try {
+    while (page.at < page.end && rows.length < countMax) {
+      page.tag();
+      rows.push(show(page.message(readRow)));
+    }
+  } catch (cause) {
+    const message = 'a page of keys cannot be decoded; check that the address belongs to a kvorum node';
+    throw new ClientError('INTERNAL', message, {}, cause);
+  }
+  return rows;
 }
 
 /**
