@@ -4,6 +4,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { rightsOf } from '@kvorum/client/internal/testing/guarded-node.js';
+import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from '../testing/run.js';
@@ -97,6 +98,19 @@ test('an import writes 128 keys at once, and each alone where one exists or has 
   const { err } = await kvorum('import - --keyspace small', { stdin: lines(100, 'x'.repeat(1_000)) });
   const written = await node.keyspace('small').count();
   assert.ok(written > 50 && err.includes(`stopped after at least ${written} of 100 keys`), err);
+});
+
+test('imported keys of recipes each get their own revision', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  for (const folder of Object.values(recipeFolders)) {
+    const prefix = `app/${folder}`;
+    await kvorum(`import - --prefix ${prefix}`, { stdin: '{ "a/1": "", "a/2": "" }' });
+    assert.equal(
+      new Set((await node.list({ prefix }).toArray()).map(({ modRevision }) => modRevision)).size,
+      2,
+      folder,
+    );
+  }
 });
 
 test('a dry run says what an import then does', async (t) => {

@@ -2,7 +2,7 @@
 import { type Client, ClientError, type SetResult, type Txn } from '@kvorum/client';
 import { StepSize, stepsOf } from '@kvorum/client/internal/base/step-size.js';
 import { chunksOf } from '@kvorum/client/internal/recipes/queue/batches.js';
-import { copyPasses, copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
+import { copyPasses, copyPassOf, recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
 
 /** What became of a key. `written`: a user who may not read it does not learn whether it was new. */
@@ -17,6 +17,7 @@ const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX = 4 * 1024 * 1024;
 /** A dry run receives the values that exist, whose size it cannot know. */
 const LOOKS_MAX = 256;
+const RECIPE_FOLDERS: readonly string[] = Object.values(recipeFolders);
 /** Some keys of a transaction that is refused for these reasons may still be written alone. */
 const REFUSALS: ReadonlySet<string> = new Set(['CROSS_SLOT', 'NO_SPACE', 'PERMISSION_DENIED', 'REQUEST_TOO_LARGE']);
 
@@ -73,16 +74,19 @@ class ChunkWriter {
   async write(chunk: readonly Entry[]): Promise<void> {
     const nowMs = Date.now();
     const writes: Write[] = [];
+    let isAlone = this.#hasSeveralSlots || this.#flags.dryRun === true;
     for (const { key, value, expiresAtMs } of chunk) {
       const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - nowMs;
       // As a plain number, the client would take 57 years for a timestamp.
       const ttl = leftMs === undefined ? undefined : `${leftMs}ms`;
-      const ifAbsent = this.#flags.skipExisting === true || copyPassOf(key.toString('latin1'), value) === 'groups';
+      const name = key.toString('latin1');
+      const ifAbsent = this.#flags.skipExisting === true || copyPassOf(name, value) === 'groups';
+      // Recipes compare the revisions of their keys. For example, a job with two equal ones counts as active.
+      isAlone ||= RECIPE_FOLDERS.some((folder) => name.includes(folder));
       if (leftMs !== undefined && leftMs <= 0) this.#onDone('expired', key);
       else writes.push({ key, value, ttl, ifAbsent });
     }
-    const isAlone = writes.length < 2 || this.#hasSeveralSlots || this.#flags.dryRun === true;
-    if (!isAlone && (await this.#writeTogether(writes))) return;
+    if (!isAlone && writes.length > 1 && (await this.#writeTogether(writes))) return;
     const failure = await firstFailure(
       writes.map(async (write) => this.#onDone(await this.#writeAlone(write), write.key)),
     );
