@@ -22,8 +22,8 @@ test('the same seed gives the same event log, and a shortened run is its beginni
   assert.deepEqual(first.violations, []);
   assert.ok(first.knobs.apiClients > 0, 'real clients are in it');
   assert.deepEqual([second.digest, second.lines], [first.digest, lines.length]);
-  const cut = await runSeed(5, { steps: 3000, print: (line) => beginning.push(line) });
-  assert.deepEqual([cut.steps, cut.violations], [3000, []]);
+  const cut = await runSeed(5, { steps: 20_000, print: (line) => beginning.push(line) });
+  assert.deepEqual([cut.steps, cut.violations], [20_000, []]);
   assert.ok(beginning.length > 1000 && beginning.length < lines.length);
   assert.deepEqual(beginning, lines.slice(0, beginning.length));
 });
