@@ -49,6 +49,17 @@ for (const [name, megabits, count, bytes, timeoutMs] of [
   });
 }
 
+for (const [lists, megabits] of [
+  [1, 0.125],
+  [50, 8],
+] as const) {
+  test(`${lists} lists of 600 kB at ${megabits} Mbit/s all end, because their pages are small enough`, async () => {
+    const { entries, kv, clock } = await start(megabits, 600, 1_000);
+    const counts = await clock.until(Promise.all(Array.from({ length: lists }, () => calls.list(kv))));
+    assert.deepEqual(new Set(counts), new Set([entries.length]));
+  });
+}
+
 for (const [name, workMs, attempts, probeMs = 0] of [
   ['count', 4_000, 2, 2_000],
   ['list', 4_000, 2, 2_000],

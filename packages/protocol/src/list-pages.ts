@@ -2,16 +2,17 @@
 import { keyAfter } from './key-range.js';
 import { Consistency, type ListPageResponse, type ListRequest } from './kvorum/v1/read.js';
 
-/** The request for the rows after this page. It is linearizable, so that a node that is behind waits for the revision. */
+/** The request for the rows after this page. It has a revision, so the age of a node's data no longer matters. */
 export function requestAfter(request: ListRequest, page: ListPageResponse): ListRequest {
   const { revision, cursor, pageToken, nextKey, count } = page;
   return {
     ...request,
     ...(request.reverse ? { end: keyAfter(nextKey) } : { start: nextKey }),
-    consistency: Consistency.LINEARIZABLE,
+    consistency: request.consistency === Consistency.LINEARIZABLE ? Consistency.LINEARIZABLE : Consistency.SERIALIZABLE,
     maxStalenessMs: 0,
     limit: request.limit === 0 ? 0 : request.limit - count,
     forDelete: false,
+    pageBytes: 0,
     revision,
     cursor,
     pageToken,

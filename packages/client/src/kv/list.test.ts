@@ -61,9 +61,9 @@ for (const fate of ['lost', 'silent', new KvorumError('STOPPED', 'the node stops
       ]),
       [
         ['', 8, 0, 1, true],
-        ['k3', 5, 11, 0, true],
-        ['k3', 5, 11, 0, true],
-        ['k6', 2, 11, 0, true],
+        ['k3', 5, 11, 1, true],
+        ['k3', 5, 11, 1, true],
+        ['k6', 2, 11, 1, true],
       ],
     );
     const servers = cluster.seen('ListPage');

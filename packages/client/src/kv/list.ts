@@ -80,6 +80,13 @@ interface Page {
 const ADVANCE_MS = 4_000;
 /** It can do so, and notice its signal, only between the parts that it gives to its reader. */
 const ROWS_AT_ONCE = 100;
+/**
+ * A page counts as progress only when it is complete. So the first is small, and each further one is as large as the
+ * line can bring in a part of the time limit.
+ */
+const FIRST_PAGE_BYTES = 32 * 1024;
+const PAGE_BYTES_MIN = 4 * 1024;
+const PAGE_TIMEOUT_PART = 1 / 5;
 /** A page of so many given keys has its own message. */
 const KEYS_ALONE_MIN = 128;
 
@@ -188,9 +195,18 @@ function untilPage(
 }
 
 function fetchPage(list: ListDeps, call: ListCall, timeoutMs: number, signal: AbortSignal | undefined): Promise<Page> {
+  const { clock } = list.deps;
+  const sentMs = clock.nowMs();
+  const requestOf = (page: ListPageResponse): ListRequest => {
+    const factor = (timeoutMs * PAGE_TIMEOUT_PART) / Math.max(1, clock.nowMs() - sentMs);
+    // Without a limit, the node doubles the size. An empty page has left out a larger value.
+    const pageBytes =
+      factor >= 2 || page.count === 0 ? 0 : Math.max(PAGE_BYTES_MIN, Math.floor(factor * page.rows.length));
+    return { ...requestAfter(call.request, page), pageBytes };
+  };
   return send(list, call, timeoutMs, signal, (page: ListPageResponse) => {
     const { revision, cursor, pageToken } = page;
-    const next = pageToken === 0 ? undefined : { ...call, request: requestAfter(call.request, page) };
+    const next = pageToken === 0 ? undefined : { ...call, request: requestOf(page) };
     return { position: cursor === '' ? revision : cursor, revision, rows: rowsIn(page), next };
   });
 }
@@ -281,6 +297,7 @@ function firstCall(
     pageToken: 0,
     close: false,
     keys: [],
+    pageBytes: FIRST_PAGE_BYTES,
   };
   return { request, count, server: undefined, history: revision === 0 ? undefined : servers.history };
 }

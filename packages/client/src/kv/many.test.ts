@@ -67,3 +67,16 @@ test('getMany reads a long list in groups, so that no read times out while it wa
   );
   assert.equal(open.most, 10_000);
 });
+
+test('getMany reads with gets if a page meets shards that the client did not know', async () => {
+  const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+  const client = {
+    get: async (key: Bytes) => ({ key: Buffer.from(key), value: Buffer.alloc(0) }) as unknown as KeyValue,
+    getPage: () => Promise.reject(new ClientError('CROSS_SLOT', 'several slots')),
+  };
+  const rows = await getMany(client, plain, keys, {});
+  assert.deepEqual(
+    rows.map((row) => String(row?.key)),
+    keys,
+  );
+});

@@ -108,8 +108,14 @@ function pagesOf(keys: readonly Bytes[]): Bytes[][] {
 
 async function readPage(client: KeyReader, keys: readonly Bytes[], options: ReadOptions): Promise<Found[]> {
   const page = keys.length < PAGE_KEYS_MIN ? undefined : client.getPage(keys, options);
-  const rows = page === undefined ? [] : await page.catch(showCaller);
+  const rows =
+    page === undefined ? [] : await page.catch((error: unknown) => (isCrossSlot(error) ? [] : showCaller(error)));
   return rows.concat(await Promise.all(keys.slice(rows.length).map((key) => client.get(key, options))));
+}
+
+/** The keyspace has been created again with shards, which the client did not know yet. */
+function isCrossSlot(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'CROSS_SLOT';
 }
 
 /** Deletes the keys that exist now. Keys that are created meanwhile stay. */

@@ -107,13 +107,13 @@ export class ModelStore {
   }
 
   /** The current rows, whatever revision is requested. */
-  #page({ limit, revision, reverse, keysOnly, close, ...range }: ListRequest): Init<ListPageResponse> {
+  #page({ limit, revision, reverse, keysOnly, close, pageBytes, ...range }: ListRequest): Init<ListPageResponse> {
     if (close) return {};
     const keys = reverse ? this.#keysIn(range).reverse() : this.#keysIn(range);
     const rows: Init<ListedRow>[] = [];
     let bytes = 0;
     for (const key of keys.slice(0, Math.min(limit || this.pageRows, this.pageRows))) {
-      if (bytes >= PAGE_BYTES) break;
+      if (bytes >= (pageBytes || PAGE_BYTES)) break;
       const row = { key: Buffer.from(key), ...this.rows.get(key) };
       rows.push(keysOnly ? { ...row, value: undefined } : row);
       bytes += row.value?.length ?? 0;

@@ -211,6 +211,11 @@ export interface ListRequest {
    * a row for each of its first `count` keys, with `version` 0 if the key is missing. Read the other keys with Get.
    */
   readonly keys: readonly Uint8Array[];
+  /**
+   * Only for ListPage: ends this page at about so many bytes, for a slow line. It leaves out a larger value. Later pages
+   * without this field double in size, until they are full.
+   */
+  readonly pageBytes: number;
 }
 
 const emptyListRequest: ListRequest = {
@@ -230,6 +235,7 @@ const emptyListRequest: ListRequest = {
   pageToken: 0,
   close: false,
   keys: [],
+  pageBytes: 0,
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -238,6 +244,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.pageBytes) writer.uint32(272, message.pageBytes);
   if (message.keys) writer.list(266, message.keys);
   if (message.close) writer.bool(240, message.close);
   if (message.pageToken) writer.uint64Number(232, message.pageToken);
@@ -277,6 +284,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let pageToken = base.pageToken;
   let close = base.close;
   const keys: Uint8Array[] = base === emptyListRequest ? [] : (base.keys as Uint8Array[]);
+  let pageBytes = base.pageBytes;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -296,10 +304,11 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 232: pageToken = reader.uint64Number(); break;
       case 240: close = reader.bool(); break;
       case 266: keys.push(reader.item().bytes()); break;
+      case 272: pageBytes = reader.uint32(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete, pageToken, close, keys };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete, pageToken, close, keys, pageBytes };
 }
 
 /**
@@ -307,7 +316,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
  *
  * To get the next page, repeat the request with these changes: set `revision`, `cursor` and `page_token` from this
  * page; set `start` to `next_key`, or with `reverse` set `end` to `next_key` and a zero byte; lower `limit` by `count`;
- * and clear `consistency`, `max_staleness_ms` and `for_delete`.
+ * clear `max_staleness_ms` and `for_delete`; and use SERIALIZABLE in place of MAX_STALENESS.
  */
 export interface ListPageResponse {
   /** The number of rows. */

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { KvorumError } from '@kvorum/protocol';
 import { requestAfter } from '@kvorum/protocol/internal/list-pages.js';
 import {
+  Consistency,
   decodeListRequest,
   decodeRows,
   type ListPageResponse,
@@ -72,6 +74,42 @@ for (const keyspace of ['', 'plain', 'sharded']) {
     }
   });
 }
+
+for (const keyspace of ['', 'sharded']) {
+  test(`every page can be short: ${keyspace || 'default'}`, async (t) => {
+    const { page } = await start(t, 200, 1_000, keyspace);
+    const pages: string[][] = [];
+    for (let request = { ...all, keyspace, pageBytes: 20_000 }; ; ) {
+      const last = await page(request);
+      pages.push(keysIn(last));
+      if (last.pageToken === 0) break;
+      request = { ...requestAfter(request, last), pageBytes: 20_000 };
+    }
+    assert.deepEqual([pages.flat(), pages.filter(({ length }) => length > 21)], [keysOf(200), []]);
+  });
+}
+
+test('a serializable list that is opened again asks a quorum only if the node lacks its revision', async (t) => {
+  const { execute } = await start(t, 1, 1);
+  for (const isBehind of [false, true]) {
+    const asked: unknown[] = [];
+    const call: Partial<MethodCall> = {
+      caller: 'local',
+      openLists: new OpenLists(new ManualClock()),
+      async execute(operation, _keyspace, request) {
+        const isFirst = asked.push((request as { consistency?: string }).consistency) === 1;
+        if (isBehind && isFirst) throw new KvorumError('FUTURE_REVISION', 'this node is behind');
+        return execute(operation, request);
+      },
+    };
+    const next = requestAfter(
+      { ...all, consistency: Consistency.SERIALIZABLE },
+      { ...noPage, revision: 2, pageToken: 7 },
+    );
+    assert.equal((await listPage(next, call as MethodCall)).count, 1);
+    assert.deepEqual(asked, isBehind ? ['serializable', 'linearizable'] : ['serializable']);
+  }
+});
 
 test('an open list outlasts a compaction that waits for nobody, and a complete one holds back none', async (t) => {
   const { node, execute, fill, page, rest } = await start(t, 2_500, 1);

@@ -1,9 +1,9 @@
 /** ListPage, alone or in a batch: one page of a list, which stays open for the next call (`open-lists.ts`). */
 import { assert } from '@kvorum/core/base/assert.js';
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { Init } from '@kvorum/protocol';
+import { type Init, KvorumError } from '@kvorum/protocol';
 import { requestAfter } from '@kvorum/protocol/internal/list-pages.js';
-import type { ListPageResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import { Consistency, type ListPageResponse, type ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { roomFor } from '../../service/answer-room.js';
 import type { ReadBudget } from '../../service/batch.js';
 import { fullPages, PAGE_BYTES_MAX } from '../../service/list-pages.js';
@@ -33,7 +33,12 @@ export async function listPage(
   if (list !== undefined && call.audited !== undefined) call.audited.isCovered = true;
   try {
     if (request.close) return {};
-    list ??= await open(request, call, batch);
+    if (list === undefined || request.pageBytes > 0) {
+      // Only the first page of an open list can be short. Meanwhile the old list keeps its revision readable.
+      const old = list;
+      list = await (request.pageToken === 0 ? open : openAgain)(request, call, batch);
+      closeList(old);
+    }
     let page = await nextPage(list);
     const { length } = page.rows;
     if (batch !== undefined && batch.budget.bytesLeft < 0) throw answerFull();
@@ -42,13 +47,18 @@ export async function listPage(
     const wait = roomFor(call, length)?.take(length, { bytes: requestBytes, isWritten: false });
     if (wait !== undefined) {
       // The page is dropped, and read again. Meanwhile the old list keeps its revision readable.
-      const again = { ...requestAfter(request, { ...page, count: 0 }), start: request.start, end: request.end };
+      const again = {
+        ...requestAfter(request, { ...page, count: 0 }),
+        start: request.start,
+        end: request.end,
+        pageBytes: request.pageBytes,
+      };
       const old = list;
       page.rows = EMPTY_BYTES;
       // One of several slots would also keep a page of each shard.
       if (old.cursor !== '') closeList(old);
       await wait;
-      list = await open(again, call, batch);
+      list = await openAgain(again, call, batch);
       closeList(old);
       page = await nextPage(list);
     }
@@ -76,9 +86,18 @@ async function pageOfKeys(
 }
 
 async function open(request: ListRequest, call: MethodCall, batch: BatchLimits | undefined): Promise<OpenList> {
-  const options = { ...listOptions(request), page: { ...fullPages, firstBytes: batch?.pageBytes } };
+  const firstBytes = Math.min(request.pageBytes || PAGE_BYTES_MAX, batch?.pageBytes ?? PAGE_BYTES_MAX, PAGE_BYTES_MAX);
+  const options = { ...listOptions(request), page: { ...fullPages, firstBytes } };
   const { revision, cursor, pages } = await call.execute(operations.list, request.keyspace, options, request.forDelete);
   return { revision, cursor: cursor ?? '', pages: pages[Symbol.asyncIterator]() };
+}
+
+/** A node that is behind has to wait for the list's revision. Only then does a list of old data need a quorum. */
+function openAgain(request: ListRequest, call: MethodCall, batch: BatchLimits | undefined): Promise<OpenList> {
+  return open(request, call, batch).catch((error: unknown) => {
+    if (!(error instanceof KvorumError) || error.code !== 'FUTURE_REVISION') throw error;
+    return open({ ...request, consistency: Consistency.LINEARIZABLE }, call, batch);
+  });
 }
 
 async function nextPage({ revision, cursor, pages }: OpenList) {

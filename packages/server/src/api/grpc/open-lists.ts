@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { encodeListRequest, type ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
-import { HELD_MS_MAX } from '../../compaction/limits.js';
+import { HELD_MS_MAX, IDLE_MS } from '../../compaction/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
 import type { Caller } from '../../rights/caller.js';
 import type { RowPage } from '../../service/list-pages.js';
@@ -55,7 +55,8 @@ export class OpenLists {
   /** Keeps the list until this caller sends this request. */
   keep(list: OpenList, caller: Caller, request: ListRequest): void {
     const { pageToken } = request;
-    const timer = this.#clock.setTimer(HELD_MS_MAX, () => this.#close(pageToken));
+    // A list of several slots keeps rows, and its reader may have gone.
+    const timer = this.#clock.setTimer(list.cursor === '' ? HELD_MS_MAX : IDLE_MS, () => this.#close(pageToken));
     this.#waiting.set(pageToken, { list, caller, request: encodeListRequest(request), timer });
     this.#weight += weightOf(list);
     this.#closeOldest();
@@ -65,7 +66,7 @@ export class OpenLists {
   take(caller: Caller, request: ListRequest): OpenList | undefined {
     const waiting = this.#waiting.get(request.pageToken);
     if (waiting === undefined || !isDeepStrictEqual(waiting.caller, caller)) return undefined;
-    const isRest = compareBytes(waiting.request, encodeListRequest({ ...request, close: false })) === 0;
+    const isRest = compareBytes(waiting.request, encodeListRequest({ ...request, close: false, pageBytes: 0 })) === 0;
     return isRest ? this.#remove(request.pageToken) : undefined;
   }
 
