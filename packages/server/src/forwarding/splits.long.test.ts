@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { Client } from '@kvorum/client/internal/client.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import { decodeRows } from '@kvorum/protocol/kvorum/v1/read.js';
 import { ADDRESS, ownClientDeps, ownClientOptions } from '../embedded/own-client.js';
 import { silentLog } from '../env/silent-log.js';
 import { waitUntil } from '../env/wait-until.js';
@@ -113,6 +114,15 @@ const activities: Record<string, Activity> = {
       assert.deepEqual(await all?.take(4), written);
       for (const reader of ofOne) assert.deepEqual(await reader.take(1), written.slice(0, 1));
     };
+  },
+  pages: async (kv, name, execute) => async () => {
+    const keys = [bytes(`${name}a`), bytes(`${name}missing`)];
+    const { revision } = await kv.put(bytes(`${name}a`), value);
+    const { rows } = await execute(operations.getPage, { keys, options: {}, bytesMax: 1_000 }, call);
+    assert.deepEqual(
+      decodeRows(rows).rows.map(({ modRevision }) => modRevision),
+      [revision, 0],
+    );
   },
   waits: async (kv, name, execute) => async () => {
     const range = { prefix: bytes(`${name}j/`), marks: bytes(`${name}m/`) };
