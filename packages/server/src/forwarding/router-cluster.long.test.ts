@@ -118,8 +118,14 @@ async function useKeys(send: Send, note: (work: Promise<unknown>) => Promise<voi
   for (const options of [{}, { consistency: 'serializable' }, { revision: 1 }, { revision: 99 }] as const)
     await note(send(get, { key, options }));
   await note(send(get, { key, options: { budget: { bytesLeft: -1 } } }));
-  for (const options of [{}, { revision: 99 }])
-    await note(send(operations.getPage, { keys: [key, bytes('missing'), bytes('large')], options, bytesMax: 1_000 }));
+  for (const options of [{}, { revision: 99 }]) {
+    const paging = send(operations.getPage, {
+      keys: [key, bytes('missing'), bytes('large')],
+      options,
+      bytesMax: 1_000,
+    });
+    await note(paging.then((page) => ({ ...page, rows: [...page.rows] })));
+  }
   await note(send(increment, { key, options: {} }));
   await note(send(increment, { key: bytes('n'), options: { by: -(2 ** 40) } }));
   await note(send(increment, { key: bytes('n'), options: { min: 0 } }));
