@@ -273,6 +273,7 @@ async function leaseAndLock(here, { line }) {
   const keeper = await here.open(line('cli: kvorum lease keep-alive'), /alive/);
   here.write('report.sh', '#!/bin/sh\necho "token $KVORUM_TOKEN"');
   assert.match(await here.run(line('cli: kvorum lock nightly')), /^token \d+$/m);
+  assert.match(await here.run(line('cli: kvorum lock reports')), /^token \d+$/m);
   here.write('server', '#!/bin/sh\nexec node -e "setInterval(() => {}, 60000)"');
   assert.match(await here.run(line('cli: kvorum lock deploy')), /runs on without the lock deploy/);
   here.write('scheduler', '#!/bin/sh\necho scheduling; read line');
