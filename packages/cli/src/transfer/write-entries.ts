@@ -58,7 +58,7 @@ async function firstFailure(work: readonly Promise<unknown>[]): Promise<PromiseR
   return (await Promise.allSettled(work)).find((result) => result.status === 'rejected');
 }
 
-/** Writes many keys in one transaction, which takes half the CPU of single writes. If that is refused, writes each alone. */
+/** Writes many keys in one transaction, which takes less CPU than single writes. If that is refused, writes each alone. */
 class ChunkWriter {
   readonly #client: Client;
   readonly #flags: WriteFlags;

@@ -233,7 +233,7 @@ function takeRows<Shown>(page: ProtoReader, countMax: number, show: (row: Row) =
 
 /**
  * Tells the node of an open list that it is closed, or still being read. For the latter, a read of the next key at the
- * same revision is enough. A failure concerns nobody: the list itself meets any that lasts, and nodes close idle lists.
+ * same revision is enough. A failure is ignored: the list reports one that lasts, and nodes close idle lists.
  */
 function notify(list: ListDeps, next: ListCall, fields: Partial<ListRequest>): void {
   const call = { ...next, request: { ...next.request, ...fields } };
