@@ -3,10 +3,9 @@ import { once } from 'node:events';
 import { Agent, get } from 'node:http';
 import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { encodeWatchRequest } from '@kvorum/protocol/etcd/watch.js';
 import { silentLog } from '../env/silent-log.js';
-import type { Server } from '../node/server.js';
+import { executeOf, type Server } from '../node/server.js';
 import { actingAs, addUser, enable, startWithRights } from '../rights/testing/closed-node.js';
 import { operations } from '../service/operations/operations.js';
 
@@ -19,7 +18,6 @@ async function smallNode(t: TestContext) {
   const log = { ...silentLog, warn: (message: string) => void warnings.push(message) };
   const options = { clientAddress: '127.0.0.1:0', memoryBytes: '200MiB', drainTimeoutMs: 0, log };
   const { node, rights } = await startWithRights(t, options);
-  while (!/part="data"\} [1-9]/.test(await node.metricsText())) await pause(25, undefined, { signal: t.signal });
   return { node, rights, warnings, url: `http://${node.status().clientAddress}` };
 }
 
@@ -50,6 +48,14 @@ test('watches borrow, and the largest user gives them back when keys need the me
   assert.deepEqual([ended.shop[0], ended.blog], [2_999, []]);
   assert.ok(ended.shop.length <= 3_500 - 1_706);
   assert.equal(warnings.filter((line) => line.includes('to take back borrowed memory')).length, 1);
+});
+
+test('watches borrow before the first tick', async (t) => {
+  const slowTicks = { heartbeatMs: 5_000, electionTimeoutMs: 50_000 };
+  const { node } = await startWithRights(t, { memoryBytes: '200MiB', ...slowTicks });
+  const open = () =>
+    executeOf(node)(operations.watch, { key }, { keyspace: '', caller: 'local', timeoutMs: undefined });
+  await assert.doesNotReject(Promise.all(Array.from({ length: 3_000 }, open)));
 });
 
 test("a stream of etcd's watches ends with UNAVAILABLE", async (t) => {

@@ -1,7 +1,6 @@
 /** The totals that the replicas of a node share, from its options: memory, log, history and file descriptors. */
 import { HISTORY_SHARE } from '@kvorum/core/kv/record-ring.js';
 import type { Env } from '../env/env.js';
-import type { LogLimiter } from '../env/log-limiter.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { optionTable } from '../options/option-table.js';
 import { FIRST_PLACED_SHARD } from '../registry/placement.js';
@@ -44,15 +43,13 @@ export function tickBudget({ budget, env, loop, options, ports }: NodeParts): vo
   ports.clientPort?.connections.limitSockets(connectionsBeside(placed, env, options));
 }
 
-/** Call it with every tick, after {@link tickBudget}. */
-export function lendMemory({ budget, env, ports }: NodeParts, watches: WatchMemory, limiter: LogLimiter): void {
-  if (!Number.isFinite(budget.plan.total)) return;
+/** Call it at the start and with every tick, after the budget has counted. Returns how many holdings it has ended. */
+export function lendMemory({ budget, ports }: NodeParts, watches: WatchMemory): number {
+  if (!Number.isFinite(budget.plan.total)) return 0;
   const connections = ports.clientPort?.connections;
   const { freeBytes, ended } = lend(budget.plan, budget.dataBytes, connections ? [watches, connections] : [watches]);
   budget.answers.lend(freeBytes);
-  if (ended === 0 || !limiter.isDue('takenBack')) return;
-  const message = 'ended watches or connections to take back borrowed memory; to keep them, give the node more memory';
-  env.log.warn(message, { ended });
+  return ended;
 }
 
 interface NodeRoom {

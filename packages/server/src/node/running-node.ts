@@ -145,7 +145,12 @@ function laterCalls(node: () => WholeNode, limiter: LogLimiter) {
 function tick(node: WholeNode, limiter: LogLimiter): void {
   node.replicas.splitter.tick();
   tickBudget(node);
-  lendMemory(node, node.served.watchTotals.memory, limiter);
+  const ended = lendMemory(node, node.served.watchTotals.memory);
+  if (ended > 0 && limiter.isDue('takenBack')) {
+    const message =
+      'ended watches or connections to take back borrowed memory; to keep them, give the node more memory';
+    node.env.log.warn(message, { ended });
+  }
   node.repairWait.tick();
   node.spaceGuard.tick();
   node.faults.tick();

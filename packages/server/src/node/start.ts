@@ -18,7 +18,7 @@ import { silentLog } from '../env/silent-log.js';
 import { ownConnections } from '../shard/memory-plan.js';
 import { everybody } from '../shard/transfer-pool.js';
 import { waitForRepair } from './damage-at-start.js';
-import { isNodeFull, withinMemory } from './budget.js';
+import { isNodeFull, lendMemory, withinMemory } from './budget.js';
 import { checkDescriptors, connectionsBeside } from './descriptors.js';
 import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
@@ -138,6 +138,8 @@ async function startOnce(
     // Probes and clients get responses while the node still waits for its peers.
     await openOpsPort(node);
     await openClientPort(node);
+    // After a restart, clients come back with all their watches before the first tick.
+    lendMemory(node, served.watchTotals.memory);
     const activate = (): void => {
       if (lifecycle.state !== 'forming') return;
       lifecycle.state = 'running';
