@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from '@kvorum/client';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
+import { startNode } from '../../../packages/server/dist/embedded/index.js';
 import { mustRun } from '../../../scripts/lib/run.mjs';
 import { requireEqualReplicas } from '../../crash/verify.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
@@ -207,6 +208,21 @@ export class Lab {
   /** Starts another process with an empty directory and one address of the cluster. */
   async join({ id, place, by }) {
     assert.ok(await this.addNode({ id, place, flags: joinFlags(by) }).start(), `node ${id} starts`);
+  }
+
+  /** Starts a node of this version in this process, with a client port. It joins the node at the place `by`. */
+  async embed(by) {
+    const [{ host, ports }] = await this.places(1);
+    const node = await startNode({
+      dataDir: join(this.#dataRoot, 'embedded'),
+      join: [`${by.host}:${by.ports.gossip}`],
+      clientAddress: `${host}:${ports.client}`,
+      peerAddress: `${host}:${ports.peer}`,
+      gossipAddress: `${host}:${ports.gossip}`,
+    });
+    this.#clients.push(node);
+    await node.ready(MEMBERS_MS);
+    return node;
   }
 
   /** The cluster's node ids, by number of the process. */

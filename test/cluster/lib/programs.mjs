@@ -11,7 +11,7 @@ const WAIT_MS = 60_000;
 
 /**
  * Each sets itself up, and resolves with the function for one round. Rounds are numbered from 1. `shared` is the same
- * object for all programs.
+ * object for all programs that are added together.
  */
 const ACTIVITIES = {
   async writes({ client, name }) {
@@ -110,8 +110,10 @@ export class Programs {
   #isOver = false;
   #problems;
   #pauseMs;
+  #ttl;
 
-  constructor(problems, pauseMs) {
+  constructor(problems, pauseMs, ttl) {
+    this.#ttl = ttl;
     this.#pauseMs = pauseMs;
     this.#problems = problems;
   }
@@ -121,18 +123,24 @@ export class Programs {
    * program with the name `listsLater` begins its activities with lists only at `afterUpgrade`.
    */
   static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s', listsLater } = {}) {
-    const programs = new Programs(problems, pauseMs);
+    const programs = new Programs(problems, pauseMs, ttl);
+    await programs.add(clients, Object.keys(ACTIVITIES), listsLater);
+    return programs;
+  }
+
+  /** Starts further programs, with the activities of these names. */
+  async add(clients, activities, listsLater) {
     const shared = {};
     for (const [name, client] of Object.entries(clients)) {
-      for (const [activity, setUp] of Object.entries(ACTIVITIES)) {
+      for (const activity of activities) {
         const begin = async () => {
-          programs.#loops.push(programs.#repeat(`${activity} of ${name}`, await setUp({ client, name, shared, ttl })));
+          const run = await ACTIVITIES[activity]({ client, name, shared, ttl: this.#ttl });
+          this.#loops.push(this.#repeat(`${activity} of ${name}`, run));
         };
-        if (name === listsLater && LISTING.includes(activity)) programs.#later.push(begin);
+        if (name === listsLater && LISTING.includes(activity)) this.#later.push(begin);
         else await begin();
       }
     }
-    return programs;
   }
 
   async afterUpgrade() {

@@ -8,6 +8,7 @@ import { requireNewestLevel } from '../lib/feature-level.mjs';
 import { TRUSTED_NETWORK } from '../lib/lab.mjs';
 import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
+import { ThroughNodes } from '../lib/through-nodes.mjs';
 
 /** Rounds of each activity between two steps, so that each step happens under load. */
 const ROUNDS = 10;
@@ -15,30 +16,40 @@ const KEYSPACE = 'carts';
 
 export const upgradeShards = {
   name: 'upgrade-shards',
-  about: `rolling upgrade from ${LAST_RELEASE}, while its client and this one use a sharded keyspace`,
+  about: `rolling upgrade from ${LAST_RELEASE}, while its client, this one and an embedded node make calls`,
   needs: [LAST_RELEASE],
   limitMs: 240_000,
   async run(lab, versions) {
     const old = versions[LAST_RELEASE];
-    await lab.startManaged({ script: old.script });
-    const programs = await startPrograms(lab, old);
+    const [place] = await lab.startManaged({ script: old.script });
+    const embedded = await lab.embed(place);
+    const through = await ThroughNodes.create(lab, { old, embedded, sharded: KEYSPACE });
+    const programs = await startPrograms(lab, old, { embedded: embedded.keyspace(KEYSPACE) });
+    const clients = { old: await lab.client(old), embedded };
+    await addPlainPrograms(programs, through.plainAwayFromEmbedded, clients);
+    const upgraded = new Set();
     const [first, second, third] = lab.cluster.nodes;
     // Until the last node is upgraded, each can go back.
     for (const [node, script] of [[first], [second], [first, old.script], [first], [third]]) {
-      await programs.more(ROUNDS);
-      if (node === third) await requireTopOfAll(lab);
-      await lab.restart(node, () => node.change({ script }));
+      // Before the last node, the same nodes are upgraded as two steps earlier.
+      await Promise.all([programs.more(ROUNDS), node === third ? requireTopOfAll(lab) : through.check(upgraded)]);
+      const restart = lab.restart(node, () => node.change({ script }));
+      await through.listDuring(restart, clients);
+      if (script === undefined) upgraded.add(node.id);
+      else upgraded.delete(node.id);
     }
     const summary = await finishUpgrade(lab, programs);
+    await through.check(upgraded);
     await requireDefaultQuota(lab, old);
-    await requireBackupOfOld(lab, old);
-    return `${summary}; the old command made and restored a backup`;
+    await requireBackupOfOld(lab, old, embedded);
+    const checks = `${through.checked} checks of long lists, locks and queues`;
+    return `${summary}; ${checks}; the old command made and restored a backup`;
   },
 };
 
 export const upgradeOpen = {
   name: 'upgrade-open',
-  about: 'the same without TLS and rights, in namespaces; at first, the operator forgets KVORUM_TRUST_NETWORK',
+  about: 'an upgrade without TLS and rights, in namespaces; at first, the operator forgets KVORUM_TRUST_NETWORK',
   needs: ['network', LAST_RELEASE],
   limitMs: 240_000,
   async run(lab, versions) {
@@ -46,6 +57,7 @@ export const upgradeOpen = {
     const [untrusted, trusted] = [nodeEnvironment(), { ...nodeEnvironment(), ...TRUSTED_NETWORK }];
     const beforeStart = (node) => node.change({ env: untrusted });
     await lab.startManaged({ inNetwork: true, script: old.script, beforeStart });
+    await kvorum(['keyspace', 'create', KEYSPACE, '--shards', '2'], { endpoint: lab.anyAddress() });
     const programs = await startPrograms(lab, old);
     const [first, ...others] = lab.cluster.nodes;
     // The operator first goes back to the old version, and after a second refusal sets the variable.
@@ -78,12 +90,16 @@ async function requireRefusedStart(lab, node) {
   for (const wayOut of [/peer TLS/, /KVORUM_TRUST_NETWORK=true/]) assert.match(printed, wayOut);
 }
 
-async function startPrograms(lab, old) {
-  await kvorum(['keyspace', 'create', KEYSPACE, '--shards', '2'], { endpoint: lab.anyAddress() });
+async function startPrograms(lab, old, others = {}) {
   const keyspaceOf = async (version) => (await lab.client(version)).keyspace(KEYSPACE);
-  return Programs.start({ old: await keyspaceOf(old), current: await keyspaceOf() }, lab.problems, {
-    listsLater: 'current',
-  });
+  const clients = { old: await keyspaceOf(old), current: await keyspaceOf(), ...others };
+  return Programs.start(clients, lab.problems, { listsLater: 'current' });
+}
+
+/** A free lock is taken in another way in a plain keyspace. In this one, the embedded node forwards every call. */
+function addPlainPrograms(programs, keyspace, clients) {
+  const inKeyspace = Object.entries(clients).map(([name, kv]) => [`${name} in ${keyspace}`, kv.keyspace(keyspace)]);
+  return programs.add(Object.fromEntries(inKeyspace), ['locks', 'jobs']);
 }
 
 async function finishUpgrade(lab, programs) {
@@ -114,11 +130,12 @@ async function requireDefaultQuota(lab, old) {
 }
 
 /** The old command, as in an operator's cron job, backs up the upgraded cluster. It restores that on a new node. */
-async function requireBackupOfOld(lab, old) {
+async function requireBackupOfOld(lab, old, embedded) {
   const type = (...words) => kvorum(words, { script: old.script, endpoint: lab.anyAddress() });
   const path = join(lab.root, 'upgraded.backup');
   const before = await lastingKeys(lab);
   await type('backup', path);
+  await embedded.close();
   for (const id of lab.cluster.ids) await lab.destroy(id);
   const [place] = await lab.places(1);
   const node = lab.addNode({ id: 4, place, flags: ['--bootstrap'] });
