@@ -19,6 +19,16 @@ function runsOf({ fullName }: { readonly fullName: string }, runs: number): numb
   return /^\.\w+pb\./.test(fullName) ? runs / 10 : runs;
 }
 
+test('a message with one large value takes little more memory than the value', () => {
+  const value = new Uint8Array(2 ** 20).fill(7);
+  for (const key of [new Uint8Array(10).fill(1), new Uint8Array(60_000).fill(1)]) {
+    const bytes = encodeSetRequest({ key, value });
+    const decoded = decodeSetRequest(bytes);
+    assert.deepEqual([decoded.key, decoded.value], [key, value]);
+    if (key.length === 10) assert.ok(bytes.buffer.byteLength < 1.01 * value.length);
+  }
+});
+
 test('every message is encoded exactly as by protobufjs, and decoded to the original', () => {
   assert.equal(testedTypes.length > 35, true);
   for (const { type, encode, decode } of testedTypes) {

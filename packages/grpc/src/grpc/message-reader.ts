@@ -84,13 +84,14 @@ export class MessageReader {
   }
 
   /**
-   * Doubles the memory when needed. So it stays below twice the received bytes, and less than the message's size is
-   * copied.
+   * Doubles the memory when needed, so it stays below twice the received bytes. The sizes are halves, quarters and so on
+   * of the message's. So less than that size is copied, also for a message just above a power of two.
    */
   #withRoom(like: Uint8Array, byteCount: number): Uint8Array {
     const old = this.#message;
     if (old !== undefined && old.length >= byteCount) return old;
-    const capacity = Math.min(this.#messageBytes, Math.max(FIRST_CAPACITY, byteCount, 2 * (old?.length ?? 0)));
+    let capacity = this.#messageBytes;
+    while (capacity >= 2 * Math.max(FIRST_CAPACITY, byteCount)) capacity = Math.ceil(capacity / 2);
     const grown = allocateLike(like, capacity);
     if (old !== undefined) grown.set(old.subarray(0, this.#messageEnd));
     this.#message = grown;

@@ -81,6 +81,19 @@ test('random bytes never crash the reader, and a large announced length allocate
   assert.ok(process.memoryUsage().arrayBuffers - before < 100 * 8_192, '100 claims of 64 MiB');
 });
 
+test('a message just above a power of two is assembled in less than twice its size', (t) => {
+  const payload = Buffer.alloc(2 ** 20 + 20, 7);
+  const framed = frameMessage(payload, false);
+  const reader = new MessageReader({ messageBytesMax: payload.length });
+  const seen: Uint8Array[] = [];
+  const { mock } = t.mock.method(Buffer, 'alloc');
+  for (let at = 0; at < framed.length; at += 16_384)
+    reader.push(framed.subarray(at, at + 16_384), (message) => seen.push(message));
+  const allocated = mock.calls.reduce((sum, call) => sum + call.arguments[0], 0);
+  assert.deepEqual(seen, [payload]);
+  assert.ok(allocated >= payload.length && allocated < 2 * payload.length, `${allocated} bytes`);
+});
+
 test('a chunk with exactly one uncompressed message needs no reader', () => {
   const payload = Uint8Array.of(7, 8);
   const framed = frameMessage(payload, false);

@@ -11,6 +11,8 @@ declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 const encoder = new TextEncoder();
 
 const BLOCK_BYTES = 1 << 16;
+/** For the fields that come before a large value, such as its key. */
+const SPARE_BYTES = 4096;
 /** Two varints: the tag of a field, and its value or length. */
 const HEAD_BYTES_MAX = 15;
 const TWO_28 = 0x1000_0000;
@@ -161,7 +163,8 @@ export class ProtoWriter {
     const written = this.#end - this.#at;
     const wanted = written + byteCount;
     const isSmall = wanted <= BLOCK_BYTES >>> 2;
-    const next = new Uint8Array(isSmall ? BLOCK_BYTES : wanted + (wanted >>> 1));
+    // One large value is rarely followed by another, so the spare room grows with what was written before it.
+    const next = new Uint8Array(isSmall ? BLOCK_BYTES : wanted + (written >>> 1) + SPARE_BYTES);
     next.set(this.#buffer.subarray(this.#at, this.#end), next.length - written);
     // A large message gets its own buffer. The next one continues in the block.
     if (isSmall) this.#block = next;
