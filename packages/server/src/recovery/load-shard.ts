@@ -13,7 +13,7 @@ export interface LoadTarget {
   readonly store: RevisionStore;
   /** For the error of a full disk. */
   readonly dataDir: string;
-  /** Asked before each chunk, with its size if that is large. What it throws ends the load. */
+  /** Asked before each commit, with its size if that is large. What it throws ends the load. */
   readonly hasRoom: (bytes?: number) => boolean | Promise<boolean>;
   readonly failpoints?: Failpoints | undefined;
 }
@@ -23,21 +23,17 @@ export function loadShard(
   part: Pick<BackupPart, 'shard' | 'chunks'>,
   { store, dataDir, hasRoom, failpoints }: LoadTarget,
 ): Promise<SnapshotContent> {
-  async function* chunks(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of part.chunks) {
-      if (!(await hasRoom())) throw new DiskError('write', dataDir, 'ENOSPC');
-      yield chunk;
-    }
-  }
-  const commit = (batch: StoreBatch) => store.commit({ ...batch, puts: Array.from(batch.puts, withChecksums) });
-  return installSnapshot(chunks(), part.shard, { commit }, failpoints);
+  const commit = async (batch: StoreBatch): Promise<void> => {
+    if (!(await hasRoom())) throw new DiskError('write', dataDir, 'ENOSPC');
+    await store.commit({ ...batch, puts: Array.from(batch.puts, withChecksums) });
+  };
+  return installSnapshot(part.chunks, part.shard, { commit }, failpoints);
 }
 
-/** Copies the record, because it may be a part of the caller's bytes. */
-function withChecksums({ key, record: given }: StorePut): StorePut {
-  const record = new Uint8Array(given);
-  addChecksums(revisionKeyMain(key), revisionKeySub(key), record);
-  return { key, record };
+/** Changes the record in place: the decoder has copied it from the caller's bytes. */
+function withChecksums(put: StorePut): StorePut {
+  addChecksums(revisionKeyMain(put.key), revisionKeySub(put.key), put.record);
+  return put;
 }
 
 /** Makes a loaded store the start of a new history, `bump` revisions after its last write. */

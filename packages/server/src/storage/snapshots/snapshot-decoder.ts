@@ -81,7 +81,8 @@ export async function installSnapshot(
   try {
     for await (const chunk of chunks) {
       decoder.push(chunk);
-      if (decoder.isBatchFull) await last;
+      // Also if the last commit has ended, because it may have failed.
+      if (decoder.isBatchFull || !isCommitting) await last;
       if (!isCommitting && decoder.gatheredBytes >= COMMIT_BYTES_MIN) begin();
     }
   } finally {

@@ -102,6 +102,15 @@ test('large records and many rows: no chunk above 256 KiB, limited commits, and 
   assert.equal(revisionsOf(target).length, puts.length);
 });
 
+test('a commit that fails ends the installation, even if the next one would succeed', async () => {
+  const source = await storeOf(Array.from({ length: 10 }, (_, at) => putOf(at + 1, 0, 100_000)));
+  const refusal = new Error('no room');
+  let commits = 0;
+  const commit = () => (++commits === 1 ? Promise.reject(refusal) : Promise.resolve());
+  await assert.rejects(installSnapshot(stream(...(await encode(source, 10_000))), 1, { commit }), refusal);
+  assert.equal(commits, 1);
+});
+
 test('an empty store with a meta row is a snapshot; an empty stream is not', async () => {
   const target = new MemoryRevisionStore('target');
   assert.equal((await installSnapshot(stream(...(await encode(await storeOf([])))), 1, target)).rows, 0);
