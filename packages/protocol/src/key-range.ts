@@ -8,8 +8,8 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
   if (length === 0) return undefined;
-  // A copy, also for Buffers, whose `slice` returns a view.
-  const end = new Uint8Array(prefix.subarray(0, length));
+  // A copy, also for Buffers, whose `slice` returns a view. The first view of a short array is costly.
+  const end = new Uint8Array(length === prefix.length ? prefix : prefix.subarray(0, length));
   end[length - 1] = (end[length - 1] ?? 0) + 1;
   return end;
 }

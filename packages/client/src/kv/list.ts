@@ -129,7 +129,7 @@ export function getPage(
   // A probe reads the key `start`.
   const call = { ...first, request: { ...first.request, start: keys[0] ?? first.request.start, keys } };
   return send(list, call, timeoutOf(options, verbs.timeoutMs), options.signal, (page: ListPageResponse) =>
-    takeRows(rowsIn(page), keys.length, (row) =>
+    decodeNext(rowsIn(page), keys.length, (row) =>
       row.version === 0
         ? undefined
         : new KeyValue(verbs.prefix.strip(row.key), row.value, row, page.revision, row.ttlMs),
@@ -161,7 +161,7 @@ async function* rowsOf(
       let shownMs = next === undefined ? 0 : clock.nowMs();
       while (rows.at < rows.end) {
         if (rows.at > 0) requireOpen(list, signal);
-        yield takeRows(rows, ROWS_AT_ONCE, (row) => listedRow(prefix.strip(row.key), row, revision));
+        yield decodeNext(rows, ROWS_AT_ONCE, (row) => listedRow(prefix.strip(row.key), row, revision));
         if (next === undefined || clock.nowMs() - shownMs < ADVANCE_MS) continue;
         shownMs = clock.nowMs();
         notify(list, next, { pageToken: 0, limit: 1, keysOnly: true });
@@ -217,7 +217,7 @@ function rowsIn({ rows }: ListPageResponse): ProtoReader {
 }
 
 /** Decodes the next rows, as views. The rows of a whole page would live long enough to burden the garbage collector. */
-function takeRows<Shown>(page: ProtoReader, countMax: number, show: (row: Row) => Shown): Shown[] {
+function decodeNext<Shown>(page: ProtoReader, countMax: number, show: (row: Row) => Shown): Shown[] {
   const rows: Shown[] = [];
   try {
     while (page.at < page.end && rows.length < countMax) {

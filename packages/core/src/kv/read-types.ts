@@ -18,6 +18,12 @@ export interface Row {
   readonly deadlineMs: number;
 }
 
+/** A row of a scan. It is valid until the next read, and `key` and `value` make a new view each time. */
+export interface ScannedRow extends Row {
+  /** The bytes of its key and value. */
+  readonly size: number;
+}
+
 /** A lease ends at its deadline, together with its keys. */
 export interface Lease {
   /** Unsigned, never 0n. */

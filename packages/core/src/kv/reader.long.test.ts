@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
-import { encodeCompact, encodeDelete, encodePut } from './command.js';
+import { encodeCompact, encodeDelete, encodePut, encodeSetFeatureLevel } from './command.js';
 import { BATCH_COMMANDS_MAX, buildBatch } from './entry-codec.js';
+import { DamagedValueError } from './errors.js';
 import { KeyPages } from './key-pages.js';
 import type { KeyRange } from './read-types.js';
 import type { StateMachine } from './state-machine.js';
@@ -80,6 +81,45 @@ test('lists in both directions and counts equal a simple model at every revision
     }
   });
   fc.assert(property, { numRuns: 25, seed: 28 });
+});
+
+/** 100 keys in their order, all in the store. Each is written, but for those that `command` gives another command. */
+function inOrder(before: readonly Uint8Array[] = [], command: (n: number) => Uint8Array | undefined = () => undefined) {
+  const store = new MemoryStore();
+  const writer = store.open();
+  const puts = numbers(0, 100).map((n) => command(n) ?? encodePut(bytes(nameOf(n)), bytes('new')));
+  apply(writer, [encodeSetFeatureLevel(5), ...before, ...puts]);
+  store.commit(writer.takeFlushBatch());
+  const machine = store.open();
+  const values = (revision = machine.currentRevision): string[] => {
+    const found: string[] = [];
+    machine.scan({ start: bytes(''), end: undefined }, { revision }, ({ value }) => found.push(text(value)) > 0);
+    return found;
+  };
+  return { store, machine, values };
+}
+
+test('keys that were written in their order are read with one scan of the store', (t) => {
+  const { store, values } = inOrder();
+  const [get, scan] = [t.mock.method(store, 'get'), t.mock.method(store, 'scan')];
+  assert.deepEqual(values(), Array(100).fill('new'));
+  assert.deepEqual([get.mock.callCount(), scan.mock.callCount()], [32, 1]);
+});
+
+test('that scan shows no deleted key, and nothing after the revision', () => {
+  const old = numbers(50, 50).map((n) => encodePut(bytes(nameOf(n)), bytes('old')));
+  const { machine, values } = inOrder(old, (n) => (n === 60 ? encodeDelete(bytes(nameOf(n))) : undefined));
+  assert.deepEqual(values(), Array(99).fill('new'));
+  for (const written of [55, 60, 61, 99]) {
+    const expected = [...Array(written > 60 ? written - 1 : written).fill('new'), ...Array(100 - written).fill('old')];
+    assert.deepEqual(values(machine.currentRevision - 100 + written), expected);
+  }
+});
+
+test('that scan finds a damaged value', () => {
+  const { store, values } = inOrder();
+  [...store.records.values()][70]?.fill(0x39, -1);
+  assert.throws(values, DamagedValueError);
 });
 
 test('a shallow count equals a filtered list at every revision, in slices of any size', () => {

@@ -14,15 +14,16 @@ import type {
   RangeOptions,
   RangeSlice,
   Row,
+  ScannedRow,
   ShardTimes,
   SliceEnd,
 } from './read-types.js';
-import { leaseOf, RowReader } from './row-reader.js';
-import { SUB_END } from './revision.js';
+import { leaseOf, ReusedRow, RowReader } from './row-reader.js';
+import { type Revision, SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
 import { LEASE_ROWS_START } from './side-row.js';
 import { ChainWalker } from './version-chain.js';
-import { verifyOutline } from './record-checksums.js';
+import { verifyContent, verifyOutline } from './record-checksums.js';
 
 /** Default limits of a slice. */
 export const SLICE_ROWS_MAX = 1_000;
@@ -42,11 +43,18 @@ const SCANNED_BYTES_PER_COST = 256;
 /** Only a part of a slice, because the read itself follows in the same turn. */
 const DUE_SCAN_COST_MAX = 2_000;
 
+/**
+ * Keys that were written in their order have neighbouring records. After so many of them, the rest is read with a scan of
+ * the store, which takes half the time of lookups, but costs ten of them to begin.
+ */
+const IN_ORDER_MIN = 32;
+
 /** Reads a shard's state. */
 export class Reader {
   readonly #state: ShardState;
   readonly #walker: ChainWalker;
   readonly #rows = new RowReader();
+  readonly #reused = new ReusedRow();
 
   constructor(state: ShardState) {
     this.#state = state;
@@ -64,6 +72,12 @@ export class Reader {
     return record === undefined ? undefined : this.#rows.read(record, key);
   }
 
+  /** The same as a row of a scan. */
+  peek(key: Uint8Array, revision: number | undefined): ScannedRow | undefined {
+    const record = this.#recordOf(key, revision, SUB_END);
+    return record && this.#reused.read(record);
+  }
+
   #recordOf(key: Uint8Array, revision: number | undefined, subEnd: number): Uint8Array | undefined {
     const at = this.#readable(revision, subEnd);
     return this.#state.index.locate(key) ? this.#recordAt(at, subEnd) : undefined;
@@ -72,16 +86,24 @@ export class Reader {
   /** One slice of rows. */
   range(range: KeyRange, options: RangeOptions): RangeSlice {
     const rows: Row[] = [];
-    const { nextKey, revision, cost } = this.#scan(range, options, true, (row) => rows.push(row) > 0);
+    const { nextKey, revision, cost } = this.#scan(range, options, this.#ownedRow, (row) => rows.push(row) > 0);
     return { rows, nextKey, revision, cost };
   }
 
-  /** The same without copies: each row is valid only while `take` runs. If that returns false, the slice ends before it. */
-  scan(range: KeyRange, options: RangeOptions, take: (row: Row) => boolean): SliceEnd {
-    return this.#scan(range, options, false, take);
+  /**
+   * The same without copies: each row is valid only while `take` runs, which must read nothing else. If it returns
+   * false, the slice ends before that row.
+   */
+  scan(range: KeyRange, options: RangeOptions, take: (row: ScannedRow) => boolean): SliceEnd {
+    return this.#scan(range, options, (record) => this.#reused.read(record), take);
   }
 
-  #scan(range: KeyRange, options: RangeOptions, isOwned: boolean, take: (row: Row) => boolean): SliceEnd {
+  #scan<Read extends Row>(
+    range: KeyRange,
+    options: RangeOptions,
+    read: (record: Uint8Array) => Read,
+    take: (row: Read | ScannedRow) => boolean,
+  ): SliceEnd {
     const { subEnd = SUB_END, reverse = false, keysOnly = false } = options;
     const revision = this.#readable(options.revision, subEnd);
     const rowsMax = options.rowsMax ?? SLICE_ROWS_MAX;
@@ -93,21 +115,52 @@ export class Reader {
     let looked = 0;
     const { recordReads } = this.#state;
     const scan = { changedAfter: wholeRevision(revision, subEnd), withLive: true, reverse };
-    let isThere = index.seek(reverse ? range.end : range.start, scan);
-    while (isThere && (reverse ? !index.isBelow(range.start) : index.isBelow(range.end))) {
-      const cost = this.#cost(looked, recordReads);
-      if (rows === rowsMax || bytes >= bytesMax || cost >= costMax) return { nextKey: index.copyKey(), revision, cost };
+    let nextKey: Uint8Array | undefined;
+    /** Both return whether the slice goes on. The next key is then loaded. */
+    const load = (isThere: boolean): boolean => {
+      if (!isThere || (reverse ? index.isBelow(range.start) : !index.isBelow(range.end))) return false;
+      if (rows === rowsMax || bytes >= bytesMax || this.#cost(looked, recordReads) >= costMax) return stop();
       looked += 1;
       index.load();
-      const row = keysOnly ? this.#keyRow(revision, subEnd) : this.#row(revision, subEnd, isOwned);
+      return true;
+    };
+    const add = (row: Read | ScannedRow | undefined): boolean => {
       if (row !== undefined) {
-        if (!take(row)) return { nextKey: index.copyKey(), revision, cost };
+        if (!take(row)) return stop();
         rows += 1;
         bytes += keysOnly ? row.key.length : row.keyValue.length;
       }
-      isThere = index.next(scan);
+      return load(index.next(scan));
+    };
+    const stop = (): false => {
+      nextKey = index.copyKey();
+      return false;
+    };
+    let goesOn = load(index.seek(reverse ? range.end : range.start, scan));
+    for (let inOrder = 0; goesOn; ) {
+      const { main, sub } = index.state;
+      const record = keysOnly ? undefined : this.#recordAt(revision, subEnd);
+      goesOn = add(keysOnly ? this.#keyRow(revision, subEnd) : record && read(record));
+      inOrder = !keysOnly && isNextRecord(main, sub, index.state) ? inOrder + 1 : 0;
+      if (goesOn && inOrder === IN_ORDER_MIN)
+        this.#whileInOrder(revision, subEnd, (stored) => (goesOn = add(read(stored))));
     }
-    return { nextKey: undefined, revision, cost: this.#cost(looked, recordReads) };
+    return { nextKey, revision, cost: this.#cost(looked, recordReads) };
+  }
+
+  /** Reads the store from the record of the loaded key on, as long as `add` loads the key of the next record. */
+  #whileInOrder(revision: number, subEnd: number, add: (record: Uint8Array) => boolean): void {
+    const { index, ring, store } = this.#state;
+    const { state } = index;
+    const { oldestMain } = ring;
+    if (state.main >= oldestMain) return;
+    store.scan(state.main, state.sub, (main, sub, record) => {
+      if (main !== state.main || sub !== state.sub || state.isTombstone || !this.#isNewest(revision, subEnd))
+        return false;
+      this.#state.recordReads += 1;
+      verifyContent(main, sub, record);
+      return add(record);
+    });
   }
 
   /** Counts the keys in a range: those that are live now, corrected by those created or deleted since the revision. */
@@ -259,34 +312,38 @@ export class Reader {
     return this.#recordAt(revision, subEnd) !== undefined;
   }
 
-  /** @param isOwned it gets its own bytes: the store's views are invalid after the next read of the slice */
-  #row(revision: number, subEnd: number, isOwned: boolean): Row | undefined {
-    const record = this.#recordAt(revision, subEnd);
-    if (record === undefined) return undefined;
-    return this.#rows.read(!isOwned || this.#state.ring.bytes.buffer === record.buffer ? record : cloneBytes(record));
-  }
+  /** The store's views are invalid after the next read of the slice, so the row gets its own bytes. */
+  readonly #ownedRow = (record: Uint8Array): Row =>
+    this.#rows.read(this.#state.ring.bytes.buffer === record.buffer ? record : cloneBytes(record));
 
   /** A row without its value. For the newest version of a key this reads no record. */
-  #keyRow(revision: number, subEnd: number): Row | undefined {
+  #keyRow(revision: number, subEnd: number): ScannedRow | undefined {
     const { index, lifetimes } = this.#state;
     const { state } = index;
     if (!this.#isNewest(revision, subEnd)) {
-      const row = this.#row(revision, subEnd, true);
-      return row === undefined ? undefined : { ...row, keyValue: EMPTY_BYTES, value: EMPTY_BYTES };
+      const record = this.#recordAt(revision, subEnd);
+      const row = record && this.#ownedRow(record);
+      return row && { ...row, keyValue: EMPTY_BYTES, value: EMPTY_BYTES, size: row.key.length };
     }
     if (state.isTombstone) return undefined;
     const { createRevision, version, leaseLow, leaseHigh, deadlineSlot } = state;
+    const key = index.copyKey();
     return {
       keyValue: EMPTY_BYTES,
-      key: index.copyKey(),
+      key,
       value: EMPTY_BYTES,
       createRevision,
       modRevision: state.main,
       version,
       lease: leaseOf(leaseLow, leaseHigh),
       deadlineMs: lifetimes.deadlines.timeOf(deadlineSlot),
+      size: key.length,
     };
   }
+}
+
+function isNextRecord(main: number, sub: number, next: Revision): boolean {
+  return next.main === main ? next.sub === sub + 1 : next.main === main + 1 && next.sub === 0;
 }
 
 /** The newest revision of which a read sees all records. */

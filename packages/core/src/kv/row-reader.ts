@@ -2,7 +2,7 @@
 import { EMPTY_BYTES } from '../base/bytes.js';
 import { CorruptError } from './errors.js';
 import { KeyValueReader } from './key-value.js';
-import type { Row } from './read-types.js';
+import type { Row, ScannedRow } from './read-types.js';
 import { RECORD_HEADER_BYTES, recordDeadline } from './record.js';
 
 /** Creates rows whose bytes are views of their records. */
@@ -14,9 +14,7 @@ export class RowReader {
    * @throws CorruptError
    */
   read(record: Uint8Array, knownKey?: Uint8Array): Row {
-    const fields = this.#keyValue;
-    if (!fields.read(record, RECORD_HEADER_BYTES, record.length))
-      throw new CorruptError('a record has no valid KeyValue');
+    const fields = readFields(this.#keyValue, record);
     return {
       keyValue: knownKey === undefined ? record.subarray(RECORD_HEADER_BYTES) : EMPTY_BYTES,
       key: knownKey ?? record.subarray(fields.keyStart, fields.keyEnd),
@@ -28,6 +26,46 @@ export class RowReader {
       deadlineMs: recordDeadline(record),
     };
   }
+}
+
+/** One row after the other. Most readers of many rows need only one of their three views, which are costly. */
+export class ReusedRow implements ScannedRow {
+  keyValue = EMPTY_BYTES;
+  size = 0;
+  createRevision = 0;
+  modRevision = 0;
+  version = 0;
+  lease = 0n;
+  deadlineMs = 0;
+  readonly #fields = new KeyValueReader();
+
+  get key(): Uint8Array {
+    const { keyBytes, keyStart, keyEnd } = this.#fields;
+    return keyBytes.subarray(keyStart, keyEnd);
+  }
+
+  get value(): Uint8Array {
+    const { keyBytes, valueStart, valueEnd } = this.#fields;
+    return keyBytes.subarray(valueStart, valueEnd);
+  }
+
+  /** Becomes the row of this record. @throws CorruptError */
+  read(record: Uint8Array): this {
+    const fields = readFields(this.#fields, record);
+    this.keyValue = record.subarray(RECORD_HEADER_BYTES);
+    this.size = fields.keyEnd - fields.keyStart + fields.valueEnd - fields.valueStart;
+    this.createRevision = fields.createRevision;
+    this.modRevision = fields.modRevision;
+    this.version = fields.version;
+    this.lease = leaseOf(fields.leaseLow, fields.leaseHigh);
+    this.deadlineMs = recordDeadline(record);
+    return this;
+  }
+}
+
+function readFields(fields: KeyValueReader, record: Uint8Array): KeyValueReader {
+  if (fields.read(record, RECORD_HEADER_BYTES, record.length)) return fields;
+  throw new CorruptError('a record has no valid KeyValue');
 }
 
 /** A lease id from its halves; 0n for none. */

@@ -17,7 +17,7 @@ const PRIME_B = 0x85ebca77 | 0;
 const PRIME_C = 0xc2b2ae3d | 0;
 
 /** From this length on, reading whole words through a view is faster. The hash is the same. */
-const VIEW_BYTES_MIN = 128;
+const VIEW_BYTES_MIN = 32;
 
 /** Bytes are copied here to be read: that costs less than a new view, and V8 knows the address of this one. */
 const scratch = new Uint8Array(16_384);

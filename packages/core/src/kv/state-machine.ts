@@ -39,6 +39,7 @@ import type {
   RangeOptions,
   RangeSlice,
   Row,
+  ScannedRow,
   ShardTimes,
   SliceEnd,
 } from './read-types.js';
@@ -410,13 +411,18 @@ export class StateMachine {
     return this.#reader.getValue(key, revision);
   }
 
+  /** Like {@link get}, for a reader of many keys that copies each row at once. */
+  peek(key: Uint8Array, revision?: number): ScannedRow | undefined {
+    return this.#reader.peek(key, revision);
+  }
+
   /** One slice of a range in key order. @throws CompactedError, FutureRevisionError, CorruptError */
   range(range: KeyRange, options: RangeOptions = {}): RangeSlice {
     return this.#reader.range(range, options);
   }
 
   /** Like {@link range}, but it copies nothing; see `Reader.scan`. */
-  scan(range: KeyRange, options: RangeOptions, take: (row: Row) => boolean): SliceEnd {
+  scan(range: KeyRange, options: RangeOptions, take: (row: ScannedRow) => boolean): SliceEnd {
     return this.#reader.scan(range, options, take);
   }
 

@@ -145,44 +145,51 @@ export async function pacedList(
   open: (options: ListOptions) => Promise<PagedList>,
   chunkBytes = 0,
 ): Promise<Listing> {
-  let listing = listingOf(await open(options));
-  const { revision, cursor } = listing;
+  const list = { receiver, options, open, chunkBytes, listing: listingOf(await open(options)) };
+  return { ...list.listing, pages: pacedPages(list), nextKey: () => list.listing.nextKey() };
+}
+
+interface PacedList {
+  readonly receiver: StreamReceiver;
+  readonly options: ListOptions;
+  readonly open: (options: ListOptions) => Promise<PagedList>;
+  readonly chunkBytes: number;
+  /** It is replaced after each wait. */
+  listing: Listing;
+}
+
+async function* pacedPages(list: PacedList): AsyncGenerator<readonly KeyValue[]> {
+  const { receiver, options, open, chunkBytes } = list;
+  const { revision, cursor } = list.listing;
   let left = options.limit ?? 0;
   let room: AnswerRoom | undefined;
-  async function* pages(): AsyncGenerator<readonly KeyValue[]> {
-    let source = listing.pages[Symbol.asyncIterator]();
-    try {
-      for (let hasWaited = false, next = await source.next(); next.done !== true; next = await source.next()) {
-        const page = next.value;
-        const bytes = pageBytes(page, chunkBytes);
-        const key: Uint8Array | undefined = bytes > SMALL_BODY_BYTES && !hasWaited ? page[0]?.key.slice() : undefined;
-        if (!hasWaited) room?.close();
-        if (key !== undefined) room = receiver.openItemRoom();
-        const wait: Promise<void> | undefined = key && room?.take(bytes, { bytes: key.length, isWritten: false });
-        hasWaited = wait !== undefined;
-        if (!hasWaited && left > 0) left -= page.length;
-        if (!hasWaited) yield page;
-        if (bytes > SMALL_BODY_BYTES) page.forEach(forgetRow);
-        if (key === undefined || wait === undefined) continue;
-        forget(page);
-        // The old list keeps its revision readable. One of several shards would also keep a page of each.
-        await Promise.all([wait, cursor === undefined || source.return?.()]);
-        const rest = options.reverse === true ? { end: keyAfter(key) } : { from: key };
-        listing = await open({
-          ...options,
-          ...rest,
-          ...(cursor === undefined ? { revision } : { cursor }),
-          limit: left,
-        }).then(listingOf);
-        source.return?.().catch(ignore);
-        source = listing.pages[Symbol.asyncIterator]();
-      }
-    } finally {
-      room?.close();
-      await source.return?.();
+  let source = list.listing.pages[Symbol.asyncIterator]();
+  try {
+    for (let hasWaited = false, next = await source.next(); next.done !== true; next = await source.next()) {
+      const page = next.value;
+      const bytes = pageBytes(page, chunkBytes);
+      const key: Uint8Array | undefined = bytes > SMALL_BODY_BYTES && !hasWaited ? page[0]?.key.slice() : undefined;
+      if (!hasWaited) room?.close();
+      if (key !== undefined) room = receiver.openItemRoom();
+      const wait: Promise<void> | undefined = key && room?.take(bytes, { bytes: key.length, isWritten: false });
+      hasWaited = wait !== undefined;
+      if (!hasWaited && left > 0) left -= page.length;
+      if (!hasWaited) yield page;
+      if (bytes > SMALL_BODY_BYTES) page.forEach(forgetRow);
+      if (key === undefined || wait === undefined) continue;
+      forget(page);
+      // The old list keeps its revision readable. One of several shards would also keep a page of each.
+      await Promise.all([wait, cursor === undefined || source.return?.()]);
+      const rest = options.reverse === true ? { end: keyAfter(key) } : { from: key };
+      const position = cursor === undefined ? { revision } : { cursor };
+      list.listing = listingOf(await open({ ...options, ...rest, ...position, limit: left }));
+      source.return?.().catch(ignore);
+      source = list.listing.pages[Symbol.asyncIterator]();
     }
+  } finally {
+    room?.close();
+    await source.return?.();
   }
-  return { ...listing, pages: pages(), nextKey: () => listing.nextKey() };
 }
 
 /** For a row that was sent. The generators of a list keep their last one while the list waits, and it keeps its page. */

@@ -11,7 +11,7 @@ import { MERGED_BYTES_KEPT, mergedList } from '../service/merged/merged-list.js'
 import { operations } from '../service/operations/operations.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 import { TestEventSource } from './http/testing/event-source.js';
-import { type ListRequest, listingOf, type PagedList, takeRows } from '../service/list-pages.js';
+import { type ListRequest, listingOf, type PagedList, unpackRows } from '../service/list-pages.js';
 
 const KV = 'kvorum.v1.KV';
 
@@ -159,7 +159,7 @@ test('a merged list reads about one page from each shard, and keeps little of la
   const read: KeyValue[][] = [];
   async function* noted(pages: PagedList['pages']) {
     for await (const page of pages) {
-      read.push([...takeRows({ ...page })]);
+      read.push([...unpackRows({ ...page })]);
       yield page;
     }
   }

@@ -434,7 +434,8 @@ export class Router {
   }
 
   async #openStream(streaming: Streaming<unknown, unknown>, routed: Routed, original: unknown): Promise<unknown> {
-    const first = (await this.#run(routed)) as Source;
+    const request = decode(routed.encoded);
+    const first = (await this.#run(routed, request)) as Source;
     // The functions below must not keep `routed`: a watch may stay open for ever.
     const { keyspace, operation, nodeId, owner, slot, slots } = routed;
     const shard = routed.found?.row.id ?? 0;
@@ -448,7 +449,7 @@ export class Router {
     const stream = new RoutedStream({ keyspaceId, shard, open, errorOf }, first);
     // The parts of a merged watch are counted with that.
     if (operation.name === operations.watch.name && slots === undefined) stream.countAsWatch(this.watchTotals, owner);
-    return streaming.join(stream, decode(routed.encoded), original);
+    return streaming.join(stream, request, original);
   }
 
   async #describe(routed: Routed, { skipsShards }: { readonly skipsShards?: true }): Promise<KeyspaceView> {

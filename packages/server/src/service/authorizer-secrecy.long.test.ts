@@ -8,7 +8,7 @@ import { actingAs, addUser, bytes, enable, startWithRights } from '../rights/tes
 import type { Txn, TxnOperation } from './kv-service.js';
 import { operations } from './operations/operations.js';
 import type { WholeOperation, WholeTxn } from './operations/whole-txn.js';
-import { listingOf, takeRows } from './list-pages.js';
+import { listingOf, unpackRows } from './list-pages.js';
 
 const REQUESTS = 2_500;
 /** The caller may use `b/` and `d/`, read `c/`, and write `e/`. The hidden keys lie directly beside those. */
@@ -114,7 +114,7 @@ const requests: {
   get: (run, dice) => run(operations.get, { key: dice.key(), options: {} }),
   getPage: async (run, dice) => {
     const page = await run(operations.getPage, { keys: [dice.key(), dice.key()], options: {}, bytesMax: 1_000 });
-    return takeRows({ ...page, nextKey: undefined });
+    return unpackRows({ ...page, nextKey: undefined });
   },
   put: (run, dice) => {
     const options = dice.pick([{}, { ifAbsent: true }, { ttlMs: 'keep' as const }, { lease: dice.pick(leases) }]);

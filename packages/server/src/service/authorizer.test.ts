@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { actingAs, addUser, bytes, enable, give, prefixed, startWithRights } from '../rights/testing/closed-node.js';
 import type { Txn, TxnOperation } from './kv-service.js';
 import { operations } from './operations/operations.js';
-import { takeRows } from './list-pages.js';
+import { unpackRows } from './list-pages.js';
 
 const denied = { code: 'PERMISSION_DENIED', details: { mayHaveHappened: false } };
 const unauthenticated = { code: 'UNAUTHENTICATED' };
@@ -106,7 +106,7 @@ test('the checked range is the one that is read', async (t) => {
       reverse,
     });
     const keys: string[] = [];
-    for await (const page of pages) keys.push(...takeRows(page).map(({ key }) => new TextDecoder().decode(key)));
+    for await (const page of pages) keys.push(...unpackRows(page).map(({ key }) => new TextDecoder().decode(key)));
     return keys.sort();
   };
   for (const reverse of [false, true]) {

@@ -42,6 +42,8 @@ export interface PageLimits {
   readonly isWhole?: boolean | undefined;
   /** The node that asks can read a {@link RowPage}. */
   readonly isPacked?: boolean | undefined;
+  /** It wants the first page with the answer to its call. */
+  readonly withFirst?: boolean | undefined;
 }
 
 export const fullPages: PageLimits = { rows: PAGE_ROWS_MAX, bytes: PAGE_BYTES_MAX, isWhole: true };
@@ -58,14 +60,14 @@ export function packRows(rows: readonly KeyValue[], nextKey: Uint8Array | undefi
 }
 
 /** Keys and values are views of the page, and fields without a value are 0 or false. It clears the page. */
-export function takeRows(page: RowPage): readonly KeyValue[] {
+export function unpackRows(page: RowPage): readonly KeyValue[] {
   const { rows } = decodeRows(page.rows);
   page.rows = EMPTY_BYTES;
   return rows;
 }
 
-/** A row of {@link takeRows} with bytes of its own, and only the fields that it has. */
-export function ownRow(row: KeyValue): KeyValue {
+/** A row of {@link unpackRows} with bytes of its own, and only the fields that it has. */
+export function copyUnpacked(row: KeyValue): KeyValue {
   const copy = keyValueOf(row, row.key.slice(), row.value.slice());
   if (row.hasLease === true) return { ...copy, hasLease: true };
   return (row.expiresAtMs ?? 0) === 0 ? copy : { ...copy, expiresAtMs: Number(row.expiresAtMs) };
@@ -73,21 +75,28 @@ export function ownRow(row: KeyValue): KeyValue {
 
 /** The list with decoded pages. */
 export function listingOf({ pages, ...position }: PagedList): Listing {
-  let nextKey: Uint8Array | undefined;
-  async function* decoded(): AsyncGenerator<readonly KeyValue[]> {
-    for await (const page of pages) {
-      ({ nextKey } = page);
-      yield takeRows(page);
-    }
-  }
-  return { ...position, pages: decoded(), nextKey: () => nextKey };
+  const last: LastPage = { nextKey: undefined };
+  return { ...position, pages: decoded(pages, last), nextKey: () => last.nextKey };
 }
 
 /** The same for a program, which may keep or change its rows. It gets no empty pages. */
 export function ownListingOf(list: PagedList): Listing {
   const listing = listingOf(list);
-  async function* copied(): AsyncGenerator<readonly KeyValue[]> {
-    for await (const rows of listing.pages) if (rows.length > 0) yield rows.map(ownRow);
+  return { ...listing, pages: copied(listing.pages) };
+}
+
+interface LastPage {
+  nextKey: Uint8Array | undefined;
+}
+
+/** The generators of lists are not nested in other functions, because V8 would build their classes anew for each list. */
+async function* decoded(pages: PagedList['pages'], last: LastPage): AsyncGenerator<readonly KeyValue[]> {
+  for await (const page of pages) {
+    last.nextKey = page.nextKey;
+    yield unpackRows(page);
   }
-  return { ...listing, pages: copied() };
+}
+
+async function* copied(pages: Listing['pages']): AsyncGenerator<readonly KeyValue[]> {
+  for await (const rows of pages) if (rows.length > 0) yield rows.map(copyUnpacked);
 }

@@ -6,7 +6,6 @@ import type { ClaimRange } from '@kvorum/core/kv/claims/claim.js';
 import { keyAfter, KvorumError } from '@kvorum/protocol';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import type * as Kv from './kv-service.js';
-import { fullPages, type ListRequest, ownRow, type PagedList, packRows, type RowPage, takeRows } from './list-pages.js';
 import type { Untimed } from './operation.js';
 import { eventBytes, forget } from './watch/change.js';
 import { WATCHES_PER_CONNECTION_MAX } from './watch/limits.js';
@@ -51,64 +50,10 @@ export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The same result, with its items behind the gate. */
   guarded(result: Result, gate: RightsCheck): Result;
   /** On the replica's node. */
-  split(result: Result, request: Request): Source<Head, Item>;
+  split(result: Result, request: Request): Source<Head, Item> | Promise<Source<Head, Item>>;
   /** On the caller's node. `request` is a copy; only `connection` may be used of the `original`. */
   join(source: RoutedSource<Request, Head, Item>, request: Request, original: Request): Result;
 }
-
-/** What nodes of 0.6.0 send, and expect, in place of a {@link RowPage}. */
-interface UnpackedPage {
-  readonly rows: readonly Kv.KeyValue[];
-  readonly nextKey: Uint8Array | undefined;
-}
-
-export const listStreaming: Streaming<ListRequest, PagedList, number, RowPage | UnpackedPage> = {
-  portable: (request) => ({ ...request, page: { ...(request.page ?? fullPages), isPacked: true } }),
-  guarded: (list, gate) => ({ ...list, pages: gate(list.pages) }),
-  split({ revision, pages }, request) {
-    const source = sourceOf(revision, pages);
-    const isPacked = request.page?.isPacked === true;
-    let hasBegun = false;
-    return {
-      head: revision,
-      async next() {
-        hasBegun = true;
-        const page = await source.next();
-        return page === undefined || isPacked ? page : { rows: takeRows(page).map(ownRow), nextKey: page.nextKey };
-      },
-      close() {
-        // A generator that has not begun would not release its revision.
-        if (!hasBegun) source.next().catch(ignore);
-        hasBegun = true;
-        source.close();
-      },
-    };
-  },
-  join(source, { prefix, from, end, limit = 0, keysOnly, reverse, lifetimes, page: limits }) {
-    const revision = source.head;
-    let left = limit;
-    let nextKey: Uint8Array | undefined;
-    let hasBegun = false;
-    // Linearizable, so that a replica that is behind waits for the revision.
-    const rest = (): ListRequest | undefined => {
-      const all = { prefix, from, end, limit: left, keysOnly, reverse, lifetimes, revision, page: limits };
-      if (nextKey === undefined) return hasBegun ? undefined : all;
-      return reverse === true ? { ...all, end: keyAfter(nextKey) } : { ...all, from: nextKey };
-    };
-    async function* pages(): AsyncGenerator<RowPage> {
-      for await (const item of source.items(rest)) {
-        const page = 'count' in item ? item : packRows(item.rows, item.nextKey);
-        if (!('count' in item)) forget(item.rows);
-        ({ nextKey } = page);
-        hasBegun = true;
-        if (limit > 0) left -= page.count;
-        yield page;
-        if ((nextKey === undefined && limits?.isWhole === true) || (limit > 0 && left === 0)) return;
-      }
-    }
-    return { revision, pages: pages() };
-  },
-};
 
 /** A batch of any size travels in pieces of about this size, or of one event. */
 const PIECE_BYTES = 512 * 1024;
@@ -226,7 +171,7 @@ export const leaseKeysStreaming: Streaming<
   },
 };
 
-function sourceOf<Head, Item>(head: Head, items: AsyncIterable<Item>, end?: () => void): Source<Head, Item> {
+export function sourceOf<Head, Item>(head: Head, items: AsyncIterable<Item>, end?: () => void): Source<Head, Item> {
   const iterator = items[Symbol.asyncIterator]();
   return {
     head,

@@ -14,6 +14,8 @@ const PIECE_BYTES = 16 * 1024;
 /** Stands for the field of a large value. JSON never has this character. */
 const LARGE_VALUE = '\0';
 const NOT_ASCII = /[\x80-\xff]/;
+/** ASCII that JSON has as it is. */
+const PLAIN = /^[ !#-[\]-~]*$/;
 
 /** Send it through {@link withValues}. */
 export function rowJson(kv: KeyValue, isKeysOnly: boolean, field = byteField): string {
@@ -106,6 +108,7 @@ export function pageFields(): typeof byteField {
       piece = { buffer, start: byteOffset, text };
     }
     const text = piece.text.slice(byteOffset - piece.start, byteOffset - piece.start + length);
+    if (PLAIN.test(text)) return `"${name}":"${text}"`;
     return NOT_ASCII.test(text) ? byteField(name, bytes) : `"${name}":${JSON.stringify(text)}`;
   };
 }

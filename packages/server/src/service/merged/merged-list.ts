@@ -18,7 +18,7 @@ import {
   type PagedList,
   packRows,
   type RowPage,
-  takeRows,
+  unpackRows,
 } from '../list-pages.js';
 import { ignore } from '../streams.js';
 import { cursorAt, type Slots } from './cursor.js';
@@ -181,7 +181,7 @@ class Part {
   async fetch(): Promise<void> {
     this.#heardMs = this.#clock.nowMs();
     const next = await this.#pages.next();
-    this.#rows = next.done === true ? [] : takeRows(next.value);
+    this.#rows = next.done === true ? [] : unpackRows(next.value);
     this.#at = 0;
     this.#nextKey = next.done === true ? undefined : next.value.nextKey;
   }

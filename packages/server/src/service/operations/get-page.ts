@@ -4,7 +4,7 @@
  */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { DamagedValueError } from '@kvorum/core/kv/errors.js';
-import type { Row } from '@kvorum/core/kv/read-types.js';
+import type { ScannedRow } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { encodeRow } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { ReadOptions } from '../kv-service.js';
@@ -30,7 +30,15 @@ export interface KeysPage extends Omit<RowPage, 'nextKey'> {
 }
 
 const noBytes = { keyValue: EMPTY_BYTES, key: EMPTY_BYTES, value: EMPTY_BYTES };
-const missing: Row = { ...noBytes, createRevision: 0, modRevision: 0, version: 0, lease: 0n, deadlineMs: 0 };
+const missing: ScannedRow = {
+  ...noBytes,
+  size: 0,
+  createRevision: 0,
+  modRevision: 0,
+  version: 0,
+  lease: 0n,
+  deadlineMs: 0,
+};
 
 export const getPage = defineOperation<KeysRequest, KeysPage>({
   name: 'getPage',
@@ -60,7 +68,7 @@ function readKeys(service: ShardKvService, machine: StateMachine, { keys, option
   for (const key of keys) {
     const row = intactRow(machine, key, options.revision);
     if (row === undefined) break;
-    const size = row.key.length + row.value.length;
+    const { size } = row;
     const mayEnd = options.revision === undefined && hasDeadline(row, machine);
     if (bytes + size > Math.min(bytesMax, PAGE_BYTES_MAX) || (mayEnd && isPast(row, machine, now))) break;
     const hasTtl = mayEnd && row.lease === 0n;
@@ -72,9 +80,9 @@ function readKeys(service: ShardKvService, machine: StateMachine, { keys, option
 }
 
 /** Undefined if its value is damaged. */
-function intactRow(machine: StateMachine, key: Uint8Array, revision: number | undefined): Row | undefined {
+function intactRow(machine: StateMachine, key: Uint8Array, revision: number | undefined): ScannedRow | undefined {
   try {
-    return machine.get(key, revision) ?? missing;
+    return machine.peek(key, revision) ?? missing;
   } catch (error) {
     if (error instanceof DamagedValueError) return undefined;
     throw error;

@@ -18,6 +18,7 @@ import {
   type PagedList,
   type RowPage,
 } from '../list-pages.js';
+import { listStreaming } from '../list-streaming.js';
 import { cursorNotNeeded } from '../merged/cursor.js';
 import { mergedList } from '../merged/merged-list.js';
 import { mergedCount } from '../merged/merged-totals.js';
@@ -26,7 +27,6 @@ import { RowPacker } from '../packed-rows.js';
 import { checkListOptions, checkRevision } from '../request-checks.js';
 import type { ShardKvService } from '../shard-kv-service.js';
 import { isLinearizable, type ShardReader } from '../shard-reader.js';
-import { listStreaming } from '../streams.js';
 
 export interface CountRequest extends Untimed<CountOptions> {
   /** Leaves out the keys that have a slash after `prefix`. */
@@ -168,9 +168,9 @@ function readPage(
   let bytes = 0;
   let isCut = false;
   const { nextKey } = machine.scan(range, slice, (row) => {
-    isCut = row.value.length > valueBytesMax;
+    isCut = row.size > valueBytesMax && row.value.length > valueBytesMax;
     if (isCut) return false;
-    bytes += row.key.length + row.value.length;
+    bytes += row.size;
     packer.add(row, slice.keysOnly === true, clocks && lifetimeOf(row, clocks));
     return true;
   });

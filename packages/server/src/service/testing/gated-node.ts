@@ -6,7 +6,7 @@ import { executeOf, type Server } from '../../node/server.js';
 import { startServer } from '../../node/start.js';
 import type { Execute } from '../execute.js';
 import type { Backup, KvService, Watch, WatchOptions } from '../kv-service.js';
-import { type PagedList, packRows, type RowPage, takeRows } from '../list-pages.js';
+import { type PagedList, packRows, type RowPage, unpackRows } from '../list-pages.js';
 import type { Operation } from '../operation.js';
 import { operations } from '../operations/operations.js';
 
@@ -82,7 +82,7 @@ export class GatedNode {
     try {
       for await (const page of pages) {
         if (page.count === 0) yield page;
-        const rows = takeRows(page);
+        const rows = unpackRows(page);
         for (let start = 0; start < rows.length; start += this.pageRows) {
           await this.gate('page', {});
           const end = start + this.pageRows;

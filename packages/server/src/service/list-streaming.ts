@@ -1,0 +1,82 @@
+/**
+ * How a list travels between nodes. The first page comes with the answer to the call, and the calls of one turn share a
+ * frame. So a short list of any number of shards takes one round trip to each node.
+ */
+import { keyAfter } from '@kvorum/protocol';
+import type { KeyValue } from './kv-service.js';
+import {
+  copyUnpacked,
+  fullPages,
+  type ListRequest,
+  type PagedList,
+  packRows,
+  type RowPage,
+  unpackRows,
+} from './list-pages.js';
+import { ignore, type RoutedSource, sourceOf, type Streaming } from './streams.js';
+import { forget } from './watch/change.js';
+
+/** Without `withFirst`, and from nodes of 0.6.0, it is only the revision. */
+type Head = { readonly revision: number; readonly first: RowPage | undefined } | number;
+
+/** Nodes of 0.6.0 send, and expect, rows in place of a {@link RowPage}. */
+type Item = RowPage | { readonly rows: readonly KeyValue[]; readonly nextKey: Uint8Array | undefined };
+
+export const listStreaming: Streaming<ListRequest, PagedList, Head, Item> = {
+  portable: (request) => ({ ...request, page: { ...(request.page ?? fullPages), isPacked: true, withFirst: true } }),
+  guarded: (list, gate) => ({ ...list, pages: gate(list.pages) }),
+  split({ revision, pages }, { page: limits }) {
+    const source = sourceOf(revision, pages);
+    if (limits?.withFirst === true) return source.next().then((first) => ({ ...source, head: { revision, first } }));
+    let hasBegun = false;
+    return {
+      head: revision,
+      async next() {
+        hasBegun = true;
+        const page = await source.next();
+        if (page === undefined || limits?.isPacked === true) return page;
+        return { rows: unpackRows(page).map(copyUnpacked), nextKey: page.nextKey };
+      },
+      close() {
+        // A generator that has not begun would not release its revision.
+        if (!hasBegun) source.next().catch(ignore);
+        hasBegun = true;
+        source.close();
+      },
+    };
+  },
+  join(source, request) {
+    const { revision, first } = typeof source.head === 'number' ? { revision: source.head } : source.head;
+    return { revision, pages: pagesOf(source, request, revision, first) };
+  },
+};
+
+async function* pagesOf(
+  source: RoutedSource<ListRequest, Head, Item>,
+  { prefix, from, end, limit = 0, keysOnly, reverse, lifetimes, page: limits = fullPages }: ListRequest,
+  revision: number,
+  first: RowPage | undefined,
+): AsyncGenerator<RowPage> {
+  let left = limit;
+  let last: RowPage | undefined;
+  // Linearizable, so that a replica that is behind waits for the revision.
+  const rest = (): ListRequest | undefined => {
+    const page = { ...limits, withFirst: false };
+    const all = { prefix, from, end, limit: left, keysOnly, reverse, lifetimes, revision, page };
+    if (last === undefined) return all;
+    const { nextKey } = last;
+    return nextKey && (reverse === true ? { ...all, end: keyAfter(nextKey) } : { ...all, from: nextKey });
+  };
+  const items = sourceOf(undefined, source.items(rest));
+  try {
+    for (let item = first ?? (await items.next()); item !== undefined; item = await items.next()) {
+      last = 'count' in item ? item : packRows(item.rows, item.nextKey);
+      if (!('count' in item)) forget(item.rows);
+      if (limit > 0) left -= last.count;
+      yield last;
+      if ((last.nextKey === undefined && limits.isWhole === true) || (limit > 0 && left === 0)) return;
+    }
+  } finally {
+    source.close();
+  }
+}
