@@ -136,10 +136,7 @@ async function startOnce(
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
     // Probes and clients get responses while the node still waits for its peers.
-    await openOpsPort(node);
-    await openClientPort(node);
-    // After a restart, clients come back with all their watches before the first tick.
-    lendMemory(node, served.watchTotals.memory);
+    await admitClients(node);
     const activate = (): void => {
       if (lifecycle.state !== 'forming') return;
       lifecycle.state = 'running';
@@ -205,6 +202,13 @@ function servicesOf(node: RunningNode) {
   const { clock, log, random } = node.env;
   const isDiskFull = (): boolean => isNodeFull(node);
   return { authorizer, backups, cluster, execute, info, limits, clock, log, random, isDiskFull };
+}
+
+async function admitClients(node: RunningNode): Promise<void> {
+  await openOpsPort(node);
+  await openClientPort(node);
+  // After a restart, clients come back with all their watches before the first tick.
+  lendMemory(node, node.served.watchTotals.memory);
 }
 
 async function openOpsPort(node: RunningNode): Promise<void> {
