@@ -1,5 +1,5 @@
 /**
- * The recipes of one client in this process, with one node in another: jobs, lock hand-overs and rate-limit calls per
+ * The recipes of one client in this process, with one node in another: jobs and rate-limit calls per
  * second, each at a usual size and at ten times that. For comparison: the client's plain writes, and BullMQ on a
  * `redis-server` that syncs every write, as the node does. Jobs do nothing, and are deleted when they are done.
  * Then the queue with 1, 4 and 16 worker processes; then the cost of its calls.
@@ -28,15 +28,13 @@ const QUEUES = [
   { name: 'beside 20,000 delayed', waiting: JOBS, delayed: 20_000 },
   { name: 'beside 200,000 delayed', waiting: JOBS, delayed: 200_000 },
 ];
-const LOCK_WAITERS = [100, 1_000];
-const HAND_OVERS = 2_000;
 const LIMIT_NAMES = [1_000, 10_000];
 const HOUR_MS = 3_600_000;
 const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 
 const PARTS = {
   jobs: async (folder, kv) => measureJobs(kv, await measureBull(folder)),
-  calls: (_, kv, node) => measureLocksAndLimits(kv, node),
+  calls: (_, kv) => measureLimits(kv),
   workers: (folder, _, node) =>
     against === undefined
       ? measureWorkers(folder, [node])
@@ -82,12 +80,7 @@ async function measureJobs(kv, bullRates) {
 }
 
 /** The first call for a name creates its keys, so it is measured apart from later ones. */
-async function measureLocksAndLimits(kv, { address }) {
-  for (const waiters of LOCK_WAITERS) {
-    const { rate, syncs } = await handOver(kv, address, waiters);
-    figure(`lock hand-overs, ${waiters.toLocaleString('en-US')} waiting`, rate, '/s');
-    figure('  log syncs for 100 of them', 100 * syncs, '');
-  }
+async function measureLimits(kv) {
   const limit = (name) => kv.rateLimit(name, { limit: 1e9, per: '1h' });
   const load = { inFlight: CONCURRENCY, pids: [] };
   await measureCalls({ ...load, count: 60_000, call: (at) => limit(`warm-up/${at % 10_000}`) });
@@ -102,11 +95,6 @@ async function measureLocksAndLimits(kv, { address }) {
     );
     figure('  later calls', await callsPerSecond(call), '/s');
   }
-}
-
-async function syncsOf(address) {
-  const metrics = await (await fetch(`http://${address}/metrics`)).text();
-  return Number(/^kvorum_wal_sync_duration_seconds_count.* (\d+)$/m.exec(metrics)[1]);
 }
 
 /** The first second is a warm-up. */
@@ -129,29 +117,6 @@ async function jobsPerSecond(kv, { name, waiting, delayed }) {
   const started = performance.now();
   await queue.work(run, { concurrency: CONCURRENCY, signal: stop.signal });
   return perSecond(runs, started);
-}
-
-/** Each holder queues again, so the line keeps its length. The time begins when all have queued. */
-async function handOver(kv, address, waiters) {
-  const name = `line-${waiters}`;
-  const first = await kv.lock(name);
-  let handOvers = 0;
-  let started = 0;
-  let rate = 0;
-  const hold = () => {
-    handOvers += 1;
-    if (handOvers === HAND_OVERS) rate = perSecond(handOvers, started);
-  };
-  const takeTurns = async () => {
-    while (handOvers < HAND_OVERS) await kv.withLock(name, hold, { ttl: '1m' });
-  };
-  const all = Promise.all(Array.from({ length: waiters }, takeTurns));
-  while ((await kv.count({ prefix: `locks/${name}/` })) <= waiters);
-  const syncsBefore = await syncsOf(address);
-  started = performance.now();
-  await first.release();
-  await all;
-  return { rate, syncs: ((await syncsOf(address)) - syncsBefore) / handOvers };
 }
 
 /** Resolves with the jobs per second for each of `QUEUES`; with none if there is no `redis-server`. */
