@@ -6,6 +6,8 @@ import { START_WORKERS } from '@kvorum/server/internal/cluster/health/words.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
+import { SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
+import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import { shardsOn } from '../keyspaces/unplaced.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
@@ -263,19 +265,24 @@ async function expectWrites(filling: Filling): Promise<void> {
   for (const key of ['{a}', '{b}', '{c}', '{d}']) await filling.repeat('writes resume', 'put', (kv) => kv.set(key, ''));
 }
 
-/** A node counts its memory once per tick, in which a simulated replica can catch up with any amount. Then it must pause. */
+/**
+ * A node counts its memory once per tick, in which simulated workers and replicas can add any amount. Then it must pause.
+ * If it has missed nothing and its shards need it, it cannot pause. It must then warn, and limit what its replicas take.
+ */
 async function expectMemoryKept({ deps: { calls, signals } }: Filling): Promise<void> {
-  const excess = async ({ node }: AtNode): Promise<string | undefined> => {
+  const excess = async ({ node }: AtNode, { shards }: Machine): Promise<string | undefined> => {
     const text = await node.metricsText();
     const bytesOf = (name: string) => Number(new RegExp(`memory_${name}_bytes{part="data"} (\\d+)`).exec(text)?.[1]);
-    const [used, limit, { nodeId }] = [bytesOf('used'), bytesOf('limit'), node.status()];
-    const isKept = used <= MEMORY_SHARE_MAX * limit || hasWarning(node.status(), 'REPLICA_PAUSED');
-    return isKept ? undefined : `node ${nodeId} uses ${used} of ${limit} bytes, and has paused no replica`;
+    const [used, limit, status] = [bytesOf('used'), bytesOf('limit'), node.status()];
+    if (used <= MEMORY_SHARE_MAX * limit || hasWarning(status, 'REPLICA_PAUSED')) return undefined;
+    const isLimited = ({ shard, intake }: Replica): boolean => shard === SYSTEM_SHARD || intake.limit === 'essential';
+    if (hasWarning(status, 'MEMORY_FULL') && shards !== undefined && [...shards.all].every(isLimited)) return undefined;
+    return `node ${status.nodeId} uses ${used} of ${limit} bytes, and has paused no replica`;
   };
   for (const machine of calls.up.filter(({ moreOptions }) => moreOptions.memoryBytes !== undefined))
     await signals.reach(
       'limits hold',
-      async () => (await calls.call('metrics', excess, machine)).value,
+      async () => (await calls.call('metrics', (at) => excess(at, machine), machine)).value,
       PAUSES_WITHIN_MS,
     );
 }
