@@ -5,6 +5,8 @@ import type { Registration } from './ownership-keys.js';
 /** How the wait of a candidate ends. */
 export type Outcome =
   | { readonly kind: 'owner'; readonly key: string; readonly token: number }
+  /** Its turn has come in a semaphore, but it shares its lease. */
+  | { readonly kind: 'admitted' }
   /** Its time is over, and a server has shown that another candidate is before it. */
   | { readonly kind: 'refused' }
   /** It has lost its place, and may queue again. */
@@ -14,6 +16,8 @@ export type Outcome =
 /** One call of `lock` or `elect`. */
 export class Candidate {
   readonly value: string;
+  /** The key that it takes over from an admitted candidate, instead of writing a new one. */
+  readonly inherited: Registration | undefined;
   readonly outcome = new Deferred<Outcome>();
   /** Aborts when its ownership ends. */
   readonly ownership = new AbortController();
@@ -22,7 +26,8 @@ export class Candidate {
   /** Set when it leaves. Settles when its key is gone. */
   removal: Deferred<void> | undefined = undefined;
 
-  constructor(value: string) {
+  constructor(value: string, inherited?: Registration) {
     this.value = value;
+    this.inherited = inherited;
   }
 }

@@ -5,10 +5,10 @@
  * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
  * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
  *
- * With a limit above 1, the first ones in line are all owners, and the first waiter follows a {@link SemaphoreLine}. Their
- * lease can outlast a failure for long, so until then the forgotten keys are deleted again and again.
+ * That needs a lease that no other owner relies on. So with a limit above 1, the waiters follow a {@link SemaphoreLine}, and
+ * one whose turn has come is only admitted: `ownership.ts` moves its key to a lease of its own. One that was alone keeps this.
  *
- * The last candidate revokes the lease. But if it was the only one, and found the lock free, it deletes its keys and
+ * The last candidate revokes the lease. But if it was the only one, and did not wait here, it deletes its keys and
  * leaves the lease to the next lock: see `kv/spare-leases.ts`.
  *
  * Longer than 400 lines because every step and every way to end changes the same sets of candidates.
@@ -40,7 +40,7 @@ export interface CandidatesOptions extends Ownable {
   readonly ttlMs: number;
   /** How many owners there may be. */
   readonly limit: number;
-  /** Called once, when no more candidates may be added. */
+  /** Called when no more candidates may be added, maybe more than once. */
   readonly onClosed: () => void;
 }
 
@@ -56,8 +56,6 @@ const OWNER_WATCH_DELAY_MS = 250;
 const RELEASE_MS = 250;
 /** How long the key of one who has left may block the line before the lease is given up, as a fraction of the ttl. */
 const REMOVAL_PART = 1 / 2;
-/** The pause between two searches for forgotten keys, unless a part of the ttl is shorter. */
-const SWEEP_MS_MAX = 1_000;
 
 export class Candidates {
   readonly #deps: RecipeDeps;
@@ -79,7 +77,10 @@ export class Candidates {
   #keys: OwnershipKeys | undefined = undefined;
   /** It stands for the first in line, or for one that has left. With a limit above 1, it never moves. */
   #entry: Entry | undefined = undefined;
-  readonly #owners = new Set<Candidate>();
+  /** The first in line, if its turn has come. */
+  #owner: Candidate | undefined = undefined;
+  /** Those of a semaphore whose turn has come, until their keys have moved. They are no longer in `#line`. */
+  readonly #admitted = new Set<Candidate>();
   /** Only with a limit above 1, while the watch keeps it up to date. */
   #semaphore: SemaphoreLine | undefined = undefined;
   /** Set while the last look of the first in line is still true. Aborting it ends the watch for that. */
@@ -101,7 +102,12 @@ export class Candidates {
   }
 
   get hasOwner(): boolean {
-    return this.#owners.size > 0;
+    return this.#owner !== undefined;
+  }
+
+  /** A line for a candidate that inherits the key of an admitted one. */
+  forOneOwner(): Candidates {
+    return new Candidates(this.#deps, { ...this.#options, limit: 1, onClosed: () => undefined });
   }
 
   /** @param endMs when its calls should time out, or infinity */
@@ -114,7 +120,7 @@ export class Candidates {
 
   /** Lets the next answer of a server decide: the candidate is the owner, or is refused. */
   hurry(candidate: Candidate): void {
-    if (this.#owners.has(candidate) || !(this.#arrived.has(candidate) || this.#line.has(candidate))) return;
+    if (candidate === this.#owner || !(this.#arrived.has(candidate) || this.#line.has(candidate))) return;
     this.#late.add(candidate);
     this.#start();
   }
@@ -124,22 +130,24 @@ export class Candidates {
     if (candidate.removal !== undefined) return candidate.removal.promise;
     const removal = new Deferred<void>();
     candidate.removal = removal;
-    const wasOwner = this.#owners.delete(candidate);
+    const wasOwner = candidate === this.#owner;
+    if (wasOwner) this.#owner = undefined;
     if (candidate === this.#line.first && !this.#isSemaphore) this.#stopWatching();
     this.#late.delete(candidate);
     this.#arrived.delete(candidate);
-    if (this.#line.delete(candidate) || this.#joining.has(candidate) || wasOwner) this.#left.add(candidate);
+    const hasKey = this.#line.delete(candidate) || this.#admitted.delete(candidate) || this.#joining.has(candidate);
+    if (hasKey || wasOwner) this.#left.add(candidate);
     else removal.resolve();
     const message = `this program has given up the ${this.#options.kind}`;
     const reason = withoutStack(() => new ClientError('CANCELLED', message));
     if (this.#closed.signal.aborted) {
-      if (wasOwner) this.#endAfterClose(candidate);
-    } else if (this.#arrived.size + this.#line.size > 0) {
+      if (wasOwner) this.#revoke({});
+    } else if (this.#arrived.size + this.#line.size + this.#admitted.size > 0) {
       this.#start();
       if (this.#left.has(candidate)) this.#limitRemoval(removal.promise);
     } else {
       this.#close();
-      if (wasOwner) void this.#release(reason);
+      if (wasOwner) void this.#release(candidate, reason);
       else this.#revoke(this.#patiently());
     }
     candidate.ownership.abort(reason);
@@ -201,13 +209,13 @@ export class Candidates {
     if (first === undefined) return false;
     if (this.#isSemaphore) return this.#late.size > 0 || (this.#hasWaiter() && this.#watch === undefined);
     if (this.#late.size > 0 || this.#entry?.id !== first.registration?.id) return true;
-    return this.#owners.has(first)
+    return first === this.#owner
       ? this.#watch === undefined && this.#line.size > 1
       : this.#watch === undefined || this.#entry?.isNew === true;
   }
 
   #hasWaiter(): boolean {
-    return this.#line.size > this.#owners.size;
+    return this.#line.size > (this.hasOwner ? 1 : 0);
   }
 
   async #grant(): Promise<OwnershipKeys> {
@@ -237,11 +245,12 @@ export class Candidates {
   async #joinFirst(keys: OwnershipKeys): Promise<void> {
     const { first } = this.#arrived;
     if (first === undefined) return;
-    const entry = keys.newEntry(keys.nextId());
+    const { inherited, value } = first;
+    const entry = inherited === undefined ? keys.newEntry(keys.nextId()) : keys.entryAt(inherited);
     this.#joining = new Set([first]);
-    const look = await keys
-      .enter(entry, first.value, this.#call())
-      .catch((error: unknown) => this.#refuseValue(first, error));
+    const call = this.#call();
+    const written = inherited === undefined ? keys.enter(entry, value, call) : keys.adopt(inherited, value, call);
+    const look = await written.catch((error: unknown) => this.#refuseValue(first, error));
     this.#closed.signal.throwIfAborted();
     this.#joining = new Set();
     if (look === undefined) return;
@@ -334,7 +343,7 @@ export class Candidates {
     this.#refuseLate();
   }
 
-  /** Makes owners of those whose turn has come in a semaphore. */
+  /** Ends the wait of those whose turn has come in a semaphore. */
   #admit(keys: OwnershipKeys): void {
     const line = this.#semaphore;
     if (line === undefined) return;
@@ -364,13 +373,19 @@ export class Candidates {
 
   /** Idempotent. */
   #makeOwner(keys: OwnershipKeys, candidate: Candidate, { id, token }: Registration): void {
-    if (this.#owners.has(candidate)) return;
+    if (candidate === this.#owner) return;
+    this.#late.delete(candidate);
+    if (this.#isSemaphore && this.#added > 1) {
+      this.#line.delete(candidate);
+      this.#admitted.add(candidate);
+      return candidate.outcome.resolve({ kind: 'admitted' });
+    }
+    if (this.#isSemaphore) this.#options.onClosed();
     const key = keys.keyOf(id);
     const onGone = (): void => this.#dismiss(candidate, { kind: 'lost' });
     checkOwnKey(this.#deps, key, this.#options.ttlMs, candidate.ownership.signal, onGone);
-    this.#owners.add(candidate);
+    this.#owner = candidate;
     this.#endMs = Number.POSITIVE_INFINITY;
-    this.#late.delete(candidate);
     candidate.outcome.resolve({ kind: 'owner', key, token });
   }
 
@@ -412,7 +427,7 @@ export class Candidates {
   }
 
   #dismiss(candidate: Candidate, outcome: Outcome): void {
-    if (this.#owners.has(candidate)) {
+    if (candidate === this.#owner) {
       const message = `the key of the ${this.#options.kind} was deleted, so another program may have it`;
       candidate.ownership.abort(new ClientError('LEASE_NOT_FOUND', message));
     }
@@ -431,7 +446,7 @@ export class Candidates {
       for (const candidate of this.#close()) candidate.outcome.resolve({ kind: 'lost' });
       this.#settleLeft(reason);
     }
-    for (const owner of [...this.#owners]) owner.ownership.abort(reason);
+    this.#owner?.ownership.abort(reason);
   }
 
   /**
@@ -448,27 +463,6 @@ export class Candidates {
     const canRevoke = !this.hasOwner && error instanceof ClientError && error.code === 'NO_SPACE';
     if (!canRevoke) this.#settleLeft(error);
     if (!this.hasOwner) this.#revoke(this.#patiently());
-    else if (this.#isSemaphore && this.#keys !== undefined) void this.#sweep(this.#keys);
-  }
-
-  /** Deletes the keys of all but the owners, until the lease ends. A write that has failed can still land at any time. */
-  async #sweep(keys: OwnershipKeys): Promise<void> {
-    const { signal } = keys.lease;
-    const { upkeep, aborts } = this.#deps;
-    while (!signal.aborted) {
-      const needed = new Set([...this.#owners].map(({ registration }) => registration?.id));
-      // The next round tries again, and the lease notices an outage or a denial.
-      await keys.deleteAllBut((id) => needed.has(id), { signal }).catch(() => undefined);
-      await pause({ clock: upkeep, aborts }, Math.min(this.#options.ttlMs * REMOVAL_PART, SWEEP_MS_MAX), signal);
-    }
-  }
-
-  /** An owner has left after the lease was lost or given up. Other owners may still need it, or the time to stop. */
-  #endAfterClose(candidate: Candidate): void {
-    const [keys, id] = [this.#keys, candidate.registration?.id];
-    if (!this.hasOwner || keys === undefined || id === undefined) return this.#revoke({});
-    const deleted = keys.lease.signal.aborted ? Promise.resolve() : this.#deps.kv.delete(keys.keyOf(id));
-    void deleted.catch((error: unknown) => candidate.removal?.reject(error)).then(() => this.#noteRemoved(candidate));
   }
 
   /** Ends all calls. Returns those who were waiting, in order. */
@@ -476,17 +470,18 @@ export class Candidates {
     const all = [...this.#line.toArray(), ...this.#arrived.toArray()];
     for (const candidate of all) if (!this.#line.delete(candidate)) this.#arrived.delete(candidate);
     this.#joining = new Set();
+    this.#admitted.clear();
     this.#stopWatching();
     this.#closed.abort(null);
     this.#options.onClosed();
-    return all.filter((candidate) => !this.#owners.has(candidate));
+    return all.filter((candidate) => candidate !== this.#owner);
   }
 
   /** Ends the lease of the last owner, or makes it a spare one if no other write can be on its way. */
-  async #release(reason: ClientError): Promise<void> {
+  async #release({ inherited }: Candidate, reason: ClientError): Promise<void> {
     const { spareLeases, upkeep, aborts, history } = this.#deps;
     const [keys, entry, began] = [this.#keys, this.#entry, history()];
-    const wasAlone = this.#added === 1 && keys !== undefined && entry?.isNew === true;
+    const wasAlone = this.#added === 1 && keys && entry && (entry.isNew || inherited !== undefined);
     if (!wasAlone || this.#isSharded || !spareLeases.wants(this.#options.ttlMs)) return this.#revoke({});
     const spare = Leases.pause(keys.lease, reason);
     const deleted = keys.deleteEntry(entry, {}).then(() => this.#settleLeft(undefined));

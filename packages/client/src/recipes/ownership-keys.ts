@@ -12,8 +12,8 @@
  * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. Stored data of early
  * versions can have candidates without an entry. Their IDs sort before {@link INDEXED}, and those keys are listed.
  *
- * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Its entries are only read by plain locks, and
- * stay `new`. When the key of such an entry is gone, a plain lock lists all keys.
+ * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Its entries are only read by plain locks. That
+ * of its waiters stays `new`. When the key of such an entry is gone, a plain lock lists all keys.
  *
  * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */
@@ -131,11 +131,15 @@ export class OwnershipKeys {
     await this.#txn().delete(key).delete(this.keyOf(id)).commit(call);
   }
 
-  /** Deletes the keys of this lease's candidates, except those that are still needed. */
-  async deleteAllBut(isNeeded: (id: string) => boolean, call: CallOptions): Promise<void> {
-    const rows = await this.#kv.list({ prefix: this.keyOf(this.#idPrefix), keysOnly: true, ...call }).toArray();
-    const ids = inLine(rows, this.prefix).map((row) => row.keyText().slice(this.prefix.length));
-    await Promise.all(ids.filter((id) => !isNeeded(id)).map((id) => this.#kv.delete(this.keyOf(id), call)));
+  /** Moves the key of an owner to this lease, unless it is gone. It keeps its create revision, and so its place. */
+  async adopt(own: Registration, value: string, call: CallOptions): Promise<Look> {
+    const { lease } = this;
+    const { revision, succeeded } = await this.#txn()
+      .if(this.keyOf(own.id), 'createRevision', '=', own.token)
+      .set(this.keyOf(own.id), value, { lease })
+      .set(this.entryAt(own).key, own.id, { lease })
+      .commit(call);
+    return { revision, own: succeeded ? own : undefined, before: undefined };
   }
 
   /** Writes a new entry and its candidate's key. All other candidates are before it, so any of them will do. */

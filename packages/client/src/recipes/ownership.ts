@@ -131,16 +131,18 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
   let isPatient = wait !== undefined || wanted.isPatient === true;
   for (;;) {
     if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
-    const candidates = candidatesFor(deps, wanted, prefix, ttlMs);
-    const candidate = new Candidate(wanted.value);
-    const outcome = await waitInLine(deps, { candidates, candidate, endMs, signal, what });
+    const first = { candidates: candidatesFor(deps, wanted, prefix, ttlMs), candidate: new Candidate(wanted.value) };
+    const waiting: Waiting = { ...first, endMs, signal, what };
+    const turn = await waitInLine(deps, waiting);
+    const [{ candidates, candidate }, outcome] =
+      turn.kind === 'admitted' ? await moveToOwnLease(deps, waiting) : [waiting, turn];
     const end = (): Promise<void> => candidates.remove(candidate);
     if (outcome.kind === 'owner') {
       const key = deps.prefix.key(outcome.key);
       const { keyspace, spans } = deps;
       return { keyspace, spans, key, token: outcome.token, signal: candidate.ownership.signal, end };
     }
-    isPatient ||= candidate.registration !== undefined;
+    isPatient ||= waiting.candidate.registration !== undefined;
     if (outcome.kind === 'lost') continue;
     const error = outcome.kind === 'failed' ? outcome.error : refusal(deps, wanted, prefix, what);
     const code = error instanceof ClientError ? error.code : '';
@@ -157,6 +159,7 @@ function candidatesFor(deps: RecipeDeps, { kind, name, limit = 1 }: Wanted, pref
   const byOptions = byPrefix.get(prefix) ?? new Map<string, Candidates>();
   const options = `${ttlMs} ${limit}`;
   const onClosed = (): void => {
+    if (byOptions.get(options) !== candidates) return;
     byOptions.delete(options);
     if (byOptions.size === 0) byPrefix.delete(prefix);
   };
@@ -177,6 +180,22 @@ interface Waiting {
   readonly endMs: number;
   readonly signal: AbortSignal | undefined;
   readonly what: string;
+}
+
+/** A place of a semaphore has its own lease, so that a revoke can free it, and no other. */
+async function moveToOwnLease(deps: RecipeDeps, shared: Waiting): Promise<readonly [Waiting, Outcome]> {
+  const { value, registration } = shared.candidate;
+  const own = { ...shared, candidates: shared.candidates.forOneOwner(), candidate: new Candidate(value, registration) };
+  const began = deps.history();
+  const outcome = await waitInLine(deps, own);
+  // A backup can bring back the key together with earlier ones.
+  const isVoid = outcome.kind === 'owner' && deps.history() !== began;
+  // The key has moved, so the old line must not delete it.
+  if (outcome.kind === 'owner') shared.candidate.registration = undefined;
+  const left = pause(deps, WITHDRAW_MS, shared.candidates.remove(shared.candidate));
+  if (outcome.kind === 'owner' && !isVoid) return [own, outcome];
+  await Promise.all([left, pause(deps, WITHDRAW_MS, own.candidates.remove(own.candidate))]);
+  return [own, isVoid ? { kind: 'lost' } : outcome];
 }
 
 async function waitInLine({ clock, aborts }: RecipeDeps, waiting: Waiting): Promise<Outcome> {

@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { processIn } from '@kvorum/protocol/internal/lock-value.js';
 import { startServer } from '@kvorum/server';
 import { readFixture } from '@kvorum/server/internal/testing/fixtures.js';
+import { Deferred } from '../base/deferred.js';
+import { connect } from '../connect.js';
 import type { Kv } from '../kv-interface.js';
 import { failure } from '../testing/client-error.js';
 import { type Programs, programsOnNode, untilCount } from '../testing/programs.js';
@@ -105,20 +107,12 @@ test('a deleted key aborts only the signal of its own holder', async (t) => {
 });
 
 test('a release that fails frees its place, while the other holders of its program keep theirs', async (t) => {
-  const { start } = await programsOnNode(t);
-  let isCut = false;
-  const [kv, other] = [start({ session: false }, () => isCut), start()];
-  const options = { limit: 3, ttl: TTL } as const;
-  const [failed, next, last] = await Promise.all([kv.lock('a', options), kv.lock('a', options), kv.lock('a', options)]);
-  isCut = true;
-  assert.equal((await failure(failed.release())).code, 'UNAVAILABLE');
-  isCut = false;
-  await (await other.lock('a', options)).release();
-  await next.release();
-  assert.equal(await other.count({ prefix: 'locks/' }), 1);
-  assert.equal((await last.guard(kv.txn()).commit()).succeeded, true);
-  await last.release();
-  assert.equal(await other.count(), 0);
+  const { tap, leaving, checkOnePlaceIsFree } = await withBothPlaces(t, '3s');
+  tap.onRequest = (method) => {
+    if (method !== 'KeepAliveLease') throw Object.assign(new Error('refused'), { code: 3 });
+  };
+  await failure(leaving.release());
+  await checkOnePlaceIsFree();
 });
 
 test('a take whose answer is lost frees its place beside a holder of the same program', async (t) => {
@@ -128,11 +122,86 @@ test('a take whose answer is lost frees its place beside a holder of the same pr
   t.after(() => kv.close().then(() => node.close()));
   const kept = await kv.lock('a', { limit: 2, ttl: TTL });
   tap.onAnswer = (method) => {
-    if (method === 'Set') throw Object.assign(new Error('connection lost'), { code: 14, delivery: 'unknown' });
+    if (method !== 'Txn') return;
+    tap.onAnswer = () => undefined;
+    throw Object.assign(new Error('connection lost'), { code: 14, delivery: 'unknown' });
   };
   assert.equal((await failure(kv.lock('a', { limit: 2, ttl: TTL }))).code, 'UNAVAILABLE');
   await kv.lock('a', { limit: 2, ttl: TTL });
   assert.equal((await kept.guard(kv.txn()).commit()).succeeded, true);
+});
+
+/** The tapped client holds both places of a semaphore. It has asked for them in one turn, so they began on one lease. */
+async function withBothPlaces(t: TestContext, ttl: string) {
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const tap = tappedClient(node.clientAddress ?? '');
+  const [kv, other, options] = [tap.client, await connect(node.clientAddress ?? ''), { limit: 2, ttl }];
+  const resume = new Deferred<void>();
+  t.after(() => (resume.resolve(), Promise.all([kv.close(), other.close()]).then(() => node.close())));
+  const [kept, leaving] = await Promise.all([kv.lock('a', options), kv.lock('a', options)]);
+  /** From now on, its calls on keys wait as in the queue of an overloaded node. Resolves when the first one does. */
+  const overload = (): Promise<void> =>
+    new Promise((resolve) => {
+      tap.onRequest = (method) =>
+        ['Txn', 'Batch', 'Set', 'Delete'].includes(method) ? (resolve(), resume.promise) : 0;
+    });
+  const checkOnePlaceIsFree = async (): Promise<void> => {
+    await other.lock('a', options);
+    assert.deepEqual([kept.signal.aborted, (await kept.guard(other.txn()).commit()).succeeded], [false, true]);
+  };
+  return { tap, kv, other, options, leaving, overload, checkOnePlaceIsFree };
+}
+
+test('under overload, a release frees its place, and no other', async (t) => {
+  const { leaving, overload, checkOnePlaceIsFree } = await withBothPlaces(t, TTL);
+  void overload();
+  await leaving.release();
+  await checkOnePlaceIsFree();
+});
+
+test('under overload, a cancelled waiter leaves the line, also if another one of its program stays', async (t) => {
+  const { kv, other, options, leaving, overload, checkOnePlaceIsFree } = await withBothPlaces(t, '3s');
+  const cancel = new AbortController();
+  const cancelled = failure(kv.lock('a', { ...options, signal: cancel.signal }));
+  void failure(kv.lock('a', options));
+  await untilCount(other, 'locks/a/', 4);
+  void overload();
+  cancel.abort();
+  await Promise.all([cancelled, leaving.release()]);
+  await checkOnePlaceIsFree();
+});
+
+for (const code of ['CANCELLED', 'TIMEOUT']) {
+  test(`under overload, a take that ends with ${code} after its turn has come frees its place`, async (t) => {
+    const { kv, other, options, leaving, overload, checkOnePlaceIsFree } = await withBothPlaces(t, TTL);
+    await leaving.release();
+    const blocker = await other.lock('a', options);
+    const cancel = new AbortController();
+    const more = code === 'TIMEOUT' ? { wait: '1s' } : { signal: cancel.signal };
+    const takes = numbers(2).map(() => failure(kv.lock('a', { ...options, ...more })));
+    await untilCount(other, 'locks/a/', 4);
+    await Promise.all([overload(), blocker.release()]);
+    cancel.abort();
+    assert.equal((await takes[0])?.code, code);
+    await checkOnePlaceIsFree();
+  });
+}
+
+test('a plain lock waits for holders whose keys have moved to their own leases after it came', async (t) => {
+  const { kv, other, options, leaving } = await withBothPlaces(t, TTL);
+  const both = await Promise.all([other.lock('b', options), other.lock('b', options), leaving.release()]);
+  const waiters = numbers(2).map(() => kv.lock('b', options));
+  await untilCount(other, 'locks/b/', 4);
+  let isPlainHeld = false;
+  const plain = other.lock('b', { ttl: TTL }).finally(() => (isPlainHeld = true));
+  await untilCount(other, 'locks/b/', 5);
+  await Promise.all([both[0].release(), both[1].release()]);
+  const holders = await Promise.all(waiters);
+  for (const holder of holders) {
+    assert.deepEqual([await isFree(other, { ttl: TTL }, 'b'), isPlainHeld], [false, false]);
+    await holder.release();
+  }
+  await plain;
 });
 
 /** Resolves with the bytes of the traffic. */
