@@ -48,6 +48,8 @@ const FIELDS: ReadonlySet<string> = new Set([
   ...['hasLease', 'modRevision', 'createRevision', 'version'],
 ]);
 const TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)$/;
+/** The usual line of an export, without escapes. Matching it is faster than parsing it. */
+const PLAIN_LINE = /^\{"key":"([ !#-[\]-\ud7ff]*)","value":"([ !#-[\]-\ud7ff]*)"\}$/;
 
 export interface ExportedRow {
   readonly key: Uint8Array;
@@ -73,6 +75,9 @@ export function isEntry(text: string): boolean {
 
 /** Undefined for a key with a lease. */
 export function entryOf(text: string, line: number): Entry | undefined {
+  const [, key, value] = PLAIN_LINE.exec(text) ?? [];
+  if (key !== undefined && value !== undefined)
+    return { key: Buffer.from(key), value: Buffer.from(value), expiresAtMs: undefined, line };
   const fields = parseJson(text);
   if (!isObject(fields)) throw badInput(line, `${shown(text)} is not a complete and valid JSON object`);
   const unknown = Object.keys(fields).find((name) => !FIELDS.has(name));
@@ -101,8 +106,8 @@ function timeOf(text: string): number | undefined {
   return Number.isNaN(ms) || new Date(text.slice(0, 10)).getUTCDate() !== Number(text.slice(8, 10)) ? undefined : ms;
 }
 
-function bytesIn(fields: Readonly<Record<string, unknown>>, name: string, line: number): Buffer {
-  const [text, base64] = [fields[name], fields[`${name}Base64`]];
+function bytesIn(fields: Readonly<Record<string, unknown>>, name: 'key' | 'value', line: number): Buffer {
+  const [text, base64] = [fields[name], fields[name === 'key' ? 'keyBase64' : 'valueBase64']];
   if (typeof text === 'string' && base64 === undefined) return fromText(text, line);
   if (typeof base64 === 'string' && text === undefined) return fromBase64(base64, line);
   throw badInput(line, `either ${name} or ${name}Base64 must be there, as text in double quotes`);
@@ -110,8 +115,9 @@ function bytesIn(fields: Readonly<Record<string, unknown>>, name: string, line: 
 
 /** For text from JSON, whose escapes can leave half of a character. */
 export function fromText(text: string, line: number): Buffer {
-  if (/\p{Surrogate}/u.test(text)) throw badInput(line, `${shown(text)} has half of a Unicode surrogate pair`);
-  return Buffer.from(text);
+  const bytes = Buffer.from(text);
+  if (bytes.length === text.length || !/\p{Surrogate}/u.test(text)) return bytes;
+  throw badInput(line, `${shown(text)} has half of a Unicode surrogate pair`);
 }
 
 /** Node.js skips invalid characters, which would give other bytes. */

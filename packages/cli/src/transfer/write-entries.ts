@@ -1,6 +1,7 @@
 /** The second reading of an import, which writes the keys, or only looks which of them exist. */
 import { type Client, ClientError, type SetResult, type Txn } from '@kvorum/client';
 import { StepSize, stepsOf } from '@kvorum/client/internal/base/step-size.js';
+import { throwFirstError } from '@kvorum/client/internal/kv/many.js';
 import { chunksOf } from '@kvorum/client/internal/recipes/queue/batches.js';
 import { copyPasses, copyPassOf, recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
@@ -12,6 +13,9 @@ export interface WriteFlags {
   readonly dryRun?: boolean;
   readonly skipExisting?: boolean;
 }
+
+/** An entry, and its key with one character for each byte. */
+type Named = readonly [name: string, entry: Entry];
 
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX = 4 * 1024 * 1024;
@@ -30,32 +34,22 @@ export async function writeEntries(
 ): Promise<void> {
   const size = new StepSize();
   const writer = new ChunkWriter(client, flags, onDone);
-  let running: Promise<PromiseRejectedResult | undefined> = Promise.resolve(undefined);
-  const finish = async (): Promise<void> => {
-    const failure = await running;
-    if (failure !== undefined) throw failure.reason;
-  };
-  const writePart = async (part: readonly Entry[]): Promise<PromiseRejectedResult | undefined> => {
+  const writePart = async (part: readonly Named[]): Promise<void> => {
     for (const step of stepsOf({ nowMs: () => performance.now() }, part, bytesOf, part.length, size)) {
-      const chunks = chunksOf(step, (entry) => ({ operations: 1, characters: bytesOf(entry) }));
-      const failure = await firstFailure(Array.from(chunks, (chunk) => writer.write(chunk)));
-      if (failure !== undefined) return failure;
+      const chunks = chunksOf(step, (named) => ({ operations: 1, characters: bytesOf(named) }));
+      throwFirstError(await Promise.allSettled(Array.from(chunks, (chunk) => writer.write(chunk))));
     }
-    return undefined;
   };
+  let running: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
   for await (const part of partsWithJobsLast(read, flags.dryRun === true ? LOOKS_MAX : PART_KEYS_MAX)) {
-    await finish();
-    running = writePart(part);
+    throwFirstError(await running);
+    running = Promise.allSettled([writePart(part)]);
   }
-  await finish();
+  throwFirstError(await running);
 }
 
-function bytesOf({ key, value }: Entry): number {
+function bytesOf([, { key, value }]: Named): number {
   return key.length + value.length;
-}
-
-async function firstFailure(work: readonly Promise<unknown>[]): Promise<PromiseRejectedResult | undefined> {
-  return (await Promise.allSettled(work)).find((result) => result.status === 'rejected');
 }
 
 /** Writes many keys in one transaction, which takes less CPU than single writes. If that is refused, writes each alone. */
@@ -71,15 +65,14 @@ class ChunkWriter {
     this.#onDone = onDone;
   }
 
-  async write(chunk: readonly Entry[]): Promise<void> {
+  async write(chunk: readonly Named[]): Promise<void> {
     const nowMs = Date.now();
     const writes: Write[] = [];
     let isAlone = this.#hasSeveralSlots || this.#flags.dryRun === true;
-    for (const { key, value, expiresAtMs } of chunk) {
+    for (const [name, { key, value, expiresAtMs }] of chunk) {
       const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - nowMs;
       // As a plain number, the client would take 57 years for a timestamp.
       const ttl = leftMs === undefined ? undefined : `${leftMs}ms`;
-      const name = key.toString('latin1');
       const ifAbsent = this.#flags.skipExisting === true || copyPassOf(name, value) === 'groups';
       // Recipes compare the revisions of their keys. For example, a job with two equal ones counts as active.
       isAlone ||= RECIPE_FOLDERS.some((folder) => name.includes(folder));
@@ -87,10 +80,8 @@ class ChunkWriter {
       else writes.push({ key, value, ttl, ifAbsent });
     }
     if (!isAlone && writes.length > 1 && (await this.#writeTogether(writes))) return;
-    const failure = await firstFailure(
-      writes.map(async (write) => this.#onDone(await this.#writeAlone(write), write.key)),
-    );
-    if (failure !== undefined) throw failure.reason;
+    const alone = writes.map(async (write) => this.#onDone(await this.#writeAlone(write), write.key));
+    throwFirstError(await Promise.allSettled(alone));
   }
 
   /** False if nothing was written. */
@@ -137,7 +128,7 @@ function outcomeOf({ version }: SetResult): Outcome {
 }
 
 /** A worker takes a job at once unless the key with its delay is there. So jobs and groups get readings of their own. */
-async function* partsWithJobsLast(read: () => Entries, keysMax: number): AsyncGenerator<readonly Entry[]> {
+async function* partsWithJobsLast(read: () => Entries, keysMax: number): AsyncGenerator<readonly Named[]> {
   const needed = new Set<string>(['others']);
   for (const pass of copyPasses) {
     const isInPass = (name: string, { value }: Entry): boolean => {
@@ -154,20 +145,20 @@ async function* partsOf(
   source: Entries,
   keysMax: number,
   isWanted: (name: string, entry: Entry) => boolean,
-): AsyncGenerator<readonly Entry[]> {
-  const part = new Map<string, Entry>();
+): AsyncGenerator<readonly Named[]> {
+  let part = new Map<string, Entry>();
   let bytes = 0;
   for await (const entries of source) {
     for (const entry of entries) {
       const name = entry.key.toString('latin1');
       if (!isWanted(name, entry)) continue;
       part.set(name, entry);
-      bytes += bytesOf(entry);
+      bytes += bytesOf([name, entry]);
       if (part.size < keysMax && bytes < PART_BYTES_MAX) continue;
-      yield [...part.values()];
-      part.clear();
+      yield [...part];
+      part = new Map();
       bytes = 0;
     }
   }
-  yield [...part.values()];
+  yield [...part];
 }
