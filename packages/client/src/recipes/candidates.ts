@@ -231,8 +231,9 @@ export class Candidates {
         : resumeLease(spare);
     this.#keys = new OwnershipKeys(this.#deps, ownable, lease);
     if (this.#closed.signal.aborted) this.#revoke(this.#patiently());
+    // With `once`, a paused lease does not keep all this in memory until a full garbage collection.
     if (lease.signal.aborted) this.#lose(lease.signal.reason);
-    else lease.signal.addEventListener('abort', () => this.#lose(lease.signal.reason));
+    else lease.signal.addEventListener('abort', () => this.#lose(lease.signal.reason), { once: true });
     // The lease may be from a keyspace that was created again, in which other programs use other keys.
     if ((await storedName(this.#deps, name, this.#call())).name !== ownable.name) {
       throw this.#deps.historyEnded(`the ${kind} was not taken; try again`);
@@ -248,7 +249,8 @@ export class Candidates {
     const { inherited, value } = first;
     const entry = inherited === undefined ? keys.newEntry(keys.nextId()) : keys.entryAt(inherited);
     this.#joining = new Set([first]);
-    const call = this.#call();
+    // Without the signal, whose listener is costly. Closing revokes the lease, so this write cannot stay.
+    const call = { timeoutMs: this.#call().timeoutMs };
     const written = inherited === undefined ? keys.enter(entry, value, call) : keys.adopt(inherited, value, call);
     const look = await written.catch((error: unknown) => this.#refuseValue(first, error));
     this.#closed.signal.throwIfAborted();

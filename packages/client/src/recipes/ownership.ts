@@ -28,7 +28,7 @@ export interface OwnershipOptions {
 }
 
 export const ownershipOptionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
-const TTL_DEFAULT = '10s';
+const TTL_MS_DEFAULT = 10_000;
 const TTL_MS_MIN = 100;
 /** How long after `wait` the servers may take to say whether the lock is free. With `wait: 0`, that is all they get. */
 const ANSWER_MS = 2_000;
@@ -123,7 +123,7 @@ export class Ownership {
 export async function acquire(deps: RecipeDeps, wanted: Wanted, options: OwnershipOptions): Promise<Held> {
   const prefix = candidatesPrefix(wanted);
   checkOptions(options, ownershipOptionNames);
-  const { ttl = TTL_DEFAULT, wait, signal } = options;
+  const { ttl = TTL_MS_DEFAULT, wait, signal } = options;
   const ttlMs = durationMs('ttl', ttl, TTL_MS_MIN);
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : deps.clock.nowMs() + durationMs('wait', wait, 0);
   const what = `the ${wanted.kind} ${JSON.stringify(wanted.name)}`;

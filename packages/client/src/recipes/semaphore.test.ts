@@ -107,9 +107,9 @@ test('a deleted key aborts only the signal of its own holder', async (t) => {
 });
 
 test('a release that fails frees its place, while the other holders of its program keep theirs', async (t) => {
-  const { tap, leaving, checkOnePlaceIsFree } = await withBothPlaces(t, '3s');
+  const { tap, leaving, checkOnePlaceIsFree } = await withBothPlaces(t, '3s', 2_000);
   tap.onRequest = (method) => {
-    if (method !== 'KeepAliveLease') throw Object.assign(new Error('refused'), { code: 3 });
+    if (method !== 'KeepAliveLease') throw Object.assign(new Error('connection lost'), { code: 14 });
   };
   await failure(leaving.release());
   await checkOnePlaceIsFree();
@@ -132,9 +132,9 @@ test('a take whose answer is lost frees its place beside a holder of the same pr
 });
 
 /** The tapped client holds both places of a semaphore. It has asked for them in one turn, so they began on one lease. */
-async function withBothPlaces(t: TestContext, ttl: string) {
+async function withBothPlaces(t: TestContext, ttl: string, timeoutMs = 10_000) {
   const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  const tap = tappedClient(node.clientAddress ?? '');
+  const tap = tappedClient(node.clientAddress ?? '', { timeoutMs });
   const [kv, other, options] = [tap.client, await connect(node.clientAddress ?? ''), { limit: 2, ttl }];
   const resume = new Deferred<void>();
   t.after(() => (resume.resolve(), Promise.all([kv.close(), other.close()]).then(() => node.close())));
