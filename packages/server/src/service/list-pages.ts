@@ -37,7 +37,7 @@ export interface PagedList extends Pick<Listing, 'revision' | 'cursor'> {
 export interface PageLimits {
   readonly rows: number;
   readonly bytes: number;
-  /** The first page has this limit, and leaves out a larger value. The limit doubles with each page. */
+  /** The first page has this limit, and leaves out a larger value. In a whole list, the limit doubles with each page. */
   readonly firstBytes?: number | undefined;
   readonly isWhole?: boolean | undefined;
   /** The node that asks can read a {@link RowPage}. */

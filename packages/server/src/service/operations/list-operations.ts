@@ -139,7 +139,7 @@ async function* pagesOf(service: ShardKvService, { machine, pin }: Pinned, run: 
       const { page, isCut }: ReturnType<typeof readPage> = await reader.inTurn(machine, run.receiver, hasBegun, read);
       const { nextKey } = page;
       mayCut = isPart && !isCut;
-      bytesMax *= 2;
+      bytesMax = isPart ? limits.bytes : 2 * bytesMax;
       left -= page.count;
       isComplete = nextKey === undefined && !isPart;
       yield page;
