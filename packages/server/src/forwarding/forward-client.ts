@@ -123,9 +123,14 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
 
   #sourceOf(id: number, operation: AnyOperation, head: unknown): Source {
     let isOpen = true;
+    // The other node has then closed the stream.
+    const noteEnd = (item: unknown): unknown => {
+      if (item === undefined) isOpen = false;
+      return item;
+    };
     return {
       head,
-      next: () => (isOpen ? this.#ask(id, operation) : Promise.resolve(undefined)),
+      next: () => (isOpen ? this.#ask(id, operation).then(noteEnd) : Promise.resolve(undefined)),
       requestProgress: () => this.#tell('progress', id),
       close: () => {
         if (isOpen) this.#tell('close', id);

@@ -151,7 +151,9 @@ class HostConnection implements MessageLinkOwner<Answer> {
   #opened(id: number, source: Source): unknown {
     if (this.#streams.has(id)) this.#streams.set(id, { source, state: 'read' });
     else source.close();
-    return source.head;
+    const { head } = source;
+    source.head = undefined;
+    return head;
   }
 
   #next(id: number): void {

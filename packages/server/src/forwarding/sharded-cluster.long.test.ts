@@ -3,9 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { slotOf, slotOfLease } from '@kvorum/protocol';
 import type * as Kv from '../service/kv-service.js';
-import { ByteReader } from '../transport/wire.js';
-import { MessageLink } from './message-link.js';
-import { readMessage } from './messages.js';
 import { bytes, keyIn, rowsOf, ShardedRig, text } from './testing/sharded-rig.js';
 import { txnOf, value } from './testing/sharded-writes.js';
 
@@ -100,33 +97,6 @@ test('one shard has all rules of slots, and revisions and cursors are refused wh
     await refuses(kv, '', 'INVALID_ARGUMENT');
   };
   await rig.drive(work());
-});
-
-test('a short list asks each node once, for all its shards', async (t) => {
-  const rig = await ShardedRig.open(t, 4, 1, 16);
-  const kv = rig.kv(1);
-  const keys = Array.from({ length: 64 }, (_, at) => `k${at}`).sort();
-  await rig.drive(Promise.all(keys.map((key) => kv.put(bytes(key), value))));
-  const others = (await rig.replicas()).flat().filter((id) => id !== 1);
-  const perNode = [...new Set(others)].map((id) => others.filter((other) => other === id).length);
-  const asked: string[] = [];
-  const onFrame = Reflect.get(MessageLink.prototype, 'onFrame');
-  t.mock.method(MessageLink.prototype, 'onFrame', function (this: unknown, type: number, frame: Uint8Array) {
-    const kinds: string[] = [];
-    for (const reader = new ByteReader(frame); reader.left > 0; ) kinds.push(readMessage(reader).kind);
-    if (!kinds.includes('result')) asked.push(kinds.join());
-    onFrame.call(this, type, frame);
-  });
-  for (const limit of [0, 10]) {
-    asked.length = 0;
-    const rows = await rig.drive(kv.list({ limit }).then(rowsOf));
-    assert.deepEqual(
-      rows.map(({ key }) => text(key)),
-      keys.slice(0, limit || undefined),
-    );
-    assert.deepEqual(asked.sort(), perNode.map((count) => Array(count).fill('call').join()).sort());
-    await rig.pass(100);
-  }
 });
 
 test('a stopped list holds its revisions in all shards; after a compaction, older cursors are refused', async (t) => {

@@ -37,7 +37,10 @@ export interface PagedList extends Pick<Listing, 'revision' | 'cursor'> {
 export interface PageLimits {
   readonly rows: number;
   readonly bytes: number;
-  /** The first page has this limit, and leaves out a larger value. In a whole list, the limit doubles with each page. */
+  /**
+   * The first page has this limit, and leaves out a larger value. In a whole list, the limit doubles with each page. A
+   * part's second page has the full limit, and leaves out a value above that.
+   */
   readonly firstBytes?: number | undefined;
   readonly isWhole?: boolean | undefined;
   /** The node that asks can read a {@link RowPage}. */

@@ -1,7 +1,9 @@
 /**
  * How a list travels between nodes. The first page comes with the answer to the call, and the calls of one turn share a
- * frame. So a short list of any number of shards takes one round trip to each node.
+ * frame. So a short list waits for one round trip to each node, whatever the number of shards. Nothing waits for the
+ * frame that ends it.
  */
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { KeyValue } from './kv-service.js';
 import {
@@ -13,11 +15,11 @@ import {
   type RowPage,
   unpackRows,
 } from './list-pages.js';
-import { ignore, type RoutedSource, sourceOf, type Streaming } from './streams.js';
+import { ignore, type RoutedSource, type Source, sourceOf, type Streaming } from './streams.js';
 import { forget } from './watch/change.js';
 
 /** Without `withFirst`, and from nodes of 0.6.0, it is only the revision. */
-type Head = { readonly revision: number; readonly first: RowPage | undefined } | number;
+type Head = { readonly revision: number; readonly first: Item | undefined } | number;
 
 /** Nodes of 0.6.0 send, and expect, rows in place of a {@link RowPage}. */
 type Item = RowPage | { readonly rows: readonly KeyValue[]; readonly nextKey: Uint8Array | undefined };
@@ -27,15 +29,18 @@ export const listStreaming: Streaming<ListRequest, PagedList, Head, Item> = {
   guarded: (list, gate) => ({ ...list, pages: gate(list.pages) }),
   split({ revision, pages }, { page: limits }) {
     const source = sourceOf(revision, pages);
-    if (limits?.withFirst === true) return source.next().then((first) => ({ ...source, head: { revision, first } }));
     let hasBegun = false;
-    return {
+    const served: Source<Head, Item> = {
       head: revision,
       async next() {
         hasBegun = true;
         const page = await source.next();
-        if (page === undefined || limits?.isPacked === true) return page;
-        return { rows: unpackRows(page).map(copyUnpacked), nextKey: page.nextKey };
+        if (page === undefined) return undefined;
+        if (limits?.isPacked !== true) return { rows: unpackRows(page).map(copyUnpacked), nextKey: page.nextKey };
+        // The generator keeps its page while the list waits.
+        const sent = { ...page };
+        page.rows = EMPTY_BYTES;
+        return sent;
       },
       close() {
         // A generator that has not begun would not release its revision.
@@ -44,6 +49,9 @@ export const listStreaming: Streaming<ListRequest, PagedList, Head, Item> = {
         source.close();
       },
     };
+    return limits?.withFirst === true
+      ? served.next().then((first) => ({ ...served, head: { revision, first } }))
+      : served;
   },
   join(source, request) {
     const { revision, first } = typeof source.head === 'number' ? { revision: source.head } : source.head;
@@ -55,7 +63,7 @@ async function* pagesOf(
   source: RoutedSource<ListRequest, Head, Item>,
   { prefix, from, end, limit = 0, keysOnly, reverse, lifetimes, page: limits = fullPages }: ListRequest,
   revision: number,
-  first: RowPage | undefined,
+  first: Item | undefined,
 ): AsyncGenerator<RowPage> {
   let left = limit;
   let last: RowPage | undefined;

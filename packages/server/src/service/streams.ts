@@ -12,7 +12,8 @@ import { WATCHES_PER_CONNECTION_MAX } from './watch/limits.js';
 
 /** A stream on one replica. An item is read only when `next` asks for it, one at a time. */
 export interface Source<Head = unknown, Item = unknown> {
-  readonly head: Head;
+  /** A node that sends it clears it, because it can have a page. */
+  head: Head;
   /** Undefined at the end, and after `close`. */
   next(): Promise<Item | undefined>;
   /** Idempotent. */

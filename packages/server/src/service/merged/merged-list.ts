@@ -112,8 +112,10 @@ async function* pagesOf(
         parts.forEach(showAdvance);
       }
       try {
-        if (part.needsPage) await part.fetch();
-        else {
+        if (part.needsPage) {
+          for (const each of parts) each.askForSecondPage();
+          await part.fetch();
+        } else {
           bytesLeft -= part.moveRowTo(page);
           left -= 1;
         }
@@ -143,6 +145,8 @@ class Part {
   #rows: readonly KeyValue[] = [];
   #at = 0;
   #nextKey: Uint8Array | undefined;
+  #pagesRead = 0;
+  #second: Promise<IteratorResult<RowPage>> | undefined;
 
   constructor(listing: PagedList, slots: Slots, clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -178,9 +182,19 @@ class Part {
     return isSilent;
   }
 
+  /** First pages are small, so all end at about the same row. One after the other, each would cost a round trip. */
+  askForSecondPage(): void {
+    if (this.#pagesRead !== 1 || this.#nextKey === undefined || this.#second !== undefined) return;
+    this.#second = this.#pages.next();
+    // `fetch` gets its error.
+    this.#second.catch(ignore);
+  }
+
   async fetch(): Promise<void> {
     this.#heardMs = this.#clock.nowMs();
-    const next = await this.#pages.next();
+    this.#pagesRead += 1;
+    const next = await (this.#second ?? this.#pages.next());
+    this.#second = undefined;
     this.#rows = next.done === true ? [] : unpackRows(next.value);
     this.#at = 0;
     this.#nextKey = next.done === true ? undefined : next.value.nextKey;

@@ -138,7 +138,7 @@ async function* pagesOf(service: ShardKvService, { machine, pin }: Pinned, run: 
       const read = () => readPage(machine, range, slice, valueBytesMax, lifetimes === true ? service : undefined);
       const { page, isCut }: ReturnType<typeof readPage> = await reader.inTurn(machine, run.receiver, hasBegun, read);
       const { nextKey } = page;
-      mayCut = isPart && !isCut;
+      mayCut = isPart && (!isCut || bytesMax < Math.min(limits.bytes, PAGE_BYTES_MAX));
       bytesMax = isPart ? limits.bytes : 2 * bytesMax;
       left -= page.count;
       isComplete = nextKey === undefined && !isPart;
