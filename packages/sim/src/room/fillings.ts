@@ -22,6 +22,8 @@ import { KIB, MIB, type Shortage, shortages } from './room-knobs.js';
 const STEPS = 30;
 /** A node may reach 150 % of the memory for keys, and the last step comes on top. */
 const MEMORY_SHARE_MAX = 1.7;
+/** For a node that cannot pause: the reserve of workers ends here at the latest. */
+const NEEDED_MEMORY_SHARE_MAX = 2.15;
 /** A leader looks at its history every second. */
 const COMPACTS_WITHIN_MS = 3_000;
 const PAUSES_WITHIN_MS = 3_000;
@@ -276,7 +278,8 @@ async function expectMemoryKept({ deps: { calls, signals } }: Filling): Promise<
     const [used, limit, status] = [bytesOf('used'), bytesOf('limit'), node.status()];
     if (used <= MEMORY_SHARE_MAX * limit || hasWarning(status, 'REPLICA_PAUSED')) return undefined;
     const isLimited = ({ shard, intake }: Replica): boolean => shard === SYSTEM_SHARD || intake.limit === 'essential';
-    if (hasWarning(status, 'MEMORY_FULL') && shards !== undefined && [...shards.all].every(isLimited)) return undefined;
+    const isNeeded = hasWarning(status, 'MEMORY_FULL') && shards !== undefined && [...shards.all].every(isLimited);
+    if (isNeeded && used <= NEEDED_MEMORY_SHARE_MAX * limit) return undefined;
     return `node ${status.nodeId} uses ${used} of ${limit} bytes, and has paused no replica`;
   };
   for (const machine of calls.up.filter(({ moreOptions }) => moreOptions.memoryBytes !== undefined))
