@@ -47,7 +47,7 @@ export interface ClientOptions {
    */
   readonly maxBatchesInFlight?: number | undefined;
   /**
-   * Connections for calls. Watches and lists open one more for each hundred, and the calls of several keyspaces up to 8
+   * Connections for calls. Watches open one more for each hundred, and the calls of several keyspaces up to 8
    * more if they fill these. Default 1.
    */
   readonly connectionsPerServer?: number | undefined;

@@ -107,12 +107,16 @@ test('a waiting list ends with its time limit, its signal or its client, and is 
   assert.deepEqual([await closed, sent()], [await open[0], 1]);
 });
 
-test('lists that fail or find nothing give their places back', async (t) => {
+test('lists that have failed do not delay later ones', async (t) => {
   const { cluster, clock, client, silence } = await start(t);
   silence();
   await clock.until(Promise.all(times(40, () => codeOf(client.list().toArray()))));
   cluster.fate = () => 'ok';
-  await clock.until(Promise.all(times(40, () => client.list({ prefix: 'none' }).toArray())));
+  const lists = await clock.until(Promise.all(times(40, () => client.list({ prefix: 'none' }).toArray())));
+  assert.deepEqual(
+    lists,
+    times(40, () => []),
+  );
 });
 
 test('lists that wait for a quorum do not delay those that need none', async (t) => {
