@@ -76,8 +76,7 @@ export function isEntry(text: string): boolean {
 /** Undefined for a key with a lease. */
 export function entryOf(text: string, line: number): Entry | undefined {
   const [, key, value] = PLAIN_LINE.exec(text) ?? [];
-  if (key !== undefined && value !== undefined)
-    return { key: Buffer.from(key), value: Buffer.from(value), expiresAtMs: undefined, line };
+  if (key && value) return { key: Buffer.from(key), value: Buffer.from(value), expiresAtMs: undefined, line };
   const fields = parseJson(text);
   if (!isObject(fields)) throw badInput(line, `${shown(text)} is not a complete and valid JSON object`);
   const unknown = Object.keys(fields).find((name) => !FIELDS.has(name));

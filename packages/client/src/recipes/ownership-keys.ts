@@ -133,11 +133,10 @@ export class OwnershipKeys {
 
   /** Moves the key of an owner to this lease, unless it is gone. It keeps its create revision, and so its place. */
   async adopt(own: Registration, value: string, call: CallOptions): Promise<Look> {
-    const { lease } = this;
     const { revision, succeeded } = await this.#txn()
       .if(this.keyOf(own.id), 'createRevision', '=', own.token)
-      .set(this.keyOf(own.id), value, { lease })
-      .set(this.entryAt(own).key, own.id, { lease })
+      .set(this.keyOf(own.id), value, { lease: this.lease })
+      .set(this.entryAt(own).key, own.id, { lease: this.lease })
       .commit(call);
     return { revision, own: succeeded ? own : undefined, before: undefined };
   }
