@@ -144,7 +144,9 @@ export class Candidates {
       if (wasOwner) this.#revoke({});
     } else if (this.#arrived.size + this.#line.size + this.#admitted.size > 0) {
       this.#start();
-      if (this.#left.has(candidate)) this.#limitRemoval(removal.promise);
+      // A key that has moved to another lease blocks nobody.
+      if (this.#left.has(candidate) && (candidate.registration !== undefined || this.#joining.has(candidate)))
+        this.#limitRemoval(removal.promise);
     } else {
       this.#close();
       if (wasOwner) void this.#release(candidate, reason);

@@ -187,6 +187,24 @@ for (const code of ['CANCELLED', 'TIMEOUT']) {
   });
 }
 
+test('a waiter keeps its place while a write is slow, also after the one before it has got its turn', async (t) => {
+  const { tap, kv, other, options, leaving } = await withBothPlaces(t, '3s');
+  const first = kv.lock('a', options);
+  void failure(kv.lock('a', options));
+  await untilCount(other, 'locks/a/', 4);
+  const keys = async () => (await other.list({ prefix: 'locks/a/' }).toArray()).map((row) => row.createRevision);
+  const waiter = Math.max(...(await keys()));
+  const isStalled = new Deferred<void>();
+  tap.onRequest = (method) => (method === 'Set' ? new Promise(() => isStalled.resolve()) : 0);
+  void failure(kv.lock('a', options));
+  await isStalled.promise;
+  await Promise.all([leaving.release(), first]);
+  // It expires after the half of the ttl in which a key that has left must be gone.
+  await other.set('later', '', { ttl: '1700ms' });
+  await untilCount(other, 'later', 0);
+  assert.ok((await keys()).includes(waiter));
+});
+
 test('a plain lock waits for holders whose keys have moved to their own leases after it came', async (t) => {
   const { kv, other, options, leaving } = await withBothPlaces(t, TTL);
   const both = await Promise.all([other.lock('b', options), other.lock('b', options), leaving.release()]);
