@@ -126,6 +126,7 @@ test('coordination shows who holds, waits and leads, also below a prefix', { ski
   const lock = await node.lock('a/<b>');
   const waiting = node.lock('a/<b>');
   const shared = [await node.lock('two', { limit: 2 }), await node.lock('two', { limit: 2 })];
+  const moved = await Promise.all([node.lock('moved', { limit: 2 }), node.lock('moved', { limit: 2 })]);
   const leadership = await node.elect('boss', 'ann');
   // The search for prefixes must get past a large folder, and past the other keys of its own.
   await node.setMany(['big/', 'é/a'].flatMap((start) => Array.from({ length: 450 }, (_, at) => [start + at, ''])));
@@ -136,11 +137,13 @@ test('coordination shows who holds, waits and leads, also below a prefix', { ski
   const locked = page.getByRole('row', { name: new RegExp(`^a/<b> ${who} ${times} ${lock.token} 1: ${who}$`) });
   const lease = (await locked.getByRole('link').first().getAttribute('title')).slice('lease '.length);
   await page.getByRole('row', { name: new RegExp(`^two 2: ${who} ?${who} ${times} ${shared[0].token} 0$`) }).waitFor();
+  // The names of these keys have the lease on which they waited.
+  await page.getByRole('row', { name: new RegExp(`^moved 2: .* or earlier – ${moved[0].token} 0$`) }).waitFor();
   await page.getByRole('row', { name: new RegExp(`^boss ann ${times} ${leadership.token} 0$`) }).waitFor();
   await page.getByRole('region', { name: 'Leases' }).getByRole('cell', { name: lease, exact: true }).waitFor();
   await page.getByRole('link', { name: 'é/', exact: true }).click();
   await page.getByRole('cell', { name: 'work', exact: true }).waitFor();
-  for (const held of [nested, ...shared]) await held.release();
+  for (const held of [nested, ...shared, ...moved]) await held.release();
   await lock.release();
   await (await waiting).release();
 });

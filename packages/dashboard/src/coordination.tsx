@@ -64,11 +64,11 @@ function Claims({ folder, title, owner: heading }: ClaimsProps): JSX.Element {
     const { items, hasMore } = await readAll(folder, (part) => readClaims(folder, part));
     const all = items.length > 0 && maySeeLeases(me) ? await readLeases(keyspace, CLAIM_LEASES_MAX) : [];
     const leases = new Map(all.map((lease) => [lease.id, lease]));
-    const seen = new Map(known.map(({ line, seenMs }) => [line[0]?.createRevision, seenMs]));
+    const seen = new Map(known.map(({ line, seenMs }) => [line[0]?.key, seenMs]));
     const held = items.map(({ name, line }) => {
       const lease = leases.get((line[0] && leaseOf(line[0])) ?? '');
       const holders = holdersIn(line, ({ preview = '' }) => (isLock ? limitIn(preview) : 1));
-      return { name, line, holders, lease, seenMs: seen.get(line[0]?.createRevision) ?? Date.now() };
+      return { name, line, holders, lease, seenMs: seen.get(line[0]?.key) ?? Date.now() };
     });
     return { items: held, hasMore };
   };

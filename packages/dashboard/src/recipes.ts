@@ -1,4 +1,5 @@
 /** Finds the client's recipes, and reads locks and elections from their keys (docs/recipes.md). */
+import { limitIn } from '@kvorum/protocol/internal/lock-value.js';
 import {
   leaseOfCandidate,
   prefixBeforeRecipe,
@@ -121,9 +122,9 @@ export async function readClaims({ keyspace, prefix }: Folder, part: string): Pr
   return { items: items.sort((a, b) => (a.name < b.name ? -1 : 1)), hasMore: unread !== undefined };
 }
 
-/** The client's candidates have the id of their lease in their name. */
-export function leaseOf({ key = '' }: Row): string | undefined {
-  return leaseOfCandidate(key)?.toString();
+/** The client's candidates have the id of their lease in their name, but a semaphore's key can move to another lease. */
+export function leaseOf({ key = '', preview = '', version }: Row): string | undefined {
+  return version !== 1 && limitIn(preview) > 1 ? undefined : leaseOfCandidate(key)?.toString();
 }
 
 /** Only root can ask whether a keyspace is sharded, but `default` never is. */
