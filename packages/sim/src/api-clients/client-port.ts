@@ -10,6 +10,7 @@ import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js
 import { Authorizer, noChecks } from '@kvorum/server/internal/service/authorizer.js';
 import { defaultLimits } from '@kvorum/server/internal/service/request-limits.js';
 import { positionOf } from '@kvorum/server/internal/service/node-position.js';
+import { withShortPages } from '../splits/short-pages.js';
 import { StreamBytes } from './stream-bytes.js';
 import { trustedExecute } from './trusted-execute.js';
 
@@ -29,7 +30,7 @@ export interface ClientPortDeps {
 export function serveClients(host: string, deps: ClientPortDeps): void {
   const { node, network, env, misreader } = deps;
   const metrics = createNodeMetrics().grpc;
-  const execute = trustedExecute(executeOf(node), misreader);
+  const execute = trustedExecute(withShortPages(executeOf(node), env.clock), misreader);
   const gate = gateOf(node);
   const info = {
     status: () => node.status(),

@@ -138,6 +138,16 @@ export const splitBugs = {
       },
     ],
   },
+  listRestartsAfterSplit: {
+    story: 'a list reads the halves of a shard from their first key',
+    changes: [
+      {
+        file: 'server/src/service/merged/merged-list.ts',
+        find: '{ from: key, end }',
+        replace: '{ from: planted ? from : key, end }',
+      },
+    ],
+  },
   childWatchedFromNow: {
     story: 'the watch of a child starts at "now"',
     changes: [

@@ -37,11 +37,12 @@ export async function mergedList(
 ): Promise<PagedList> {
   const { cursor, limit = 0, reverse, page: limits, ...options } = request;
   const firstBytes = limits?.firstBytes;
+  const rowsMax = Math.min(limits?.rows ?? PAGE_ROWS_MAX, PAGE_ROWS_MAX);
   const start = startOf(shards, cursor, 'revision', options.revision);
   const { length } = shards.slots;
   const rows = Math.min(MERGED_ROWS_KEPT / length, limit === 0 ? PAGE_ROWS_MAX : (2 * limit) / length + SPARE_ROWS);
   const page = {
-    rows: Math.min(Math.ceil(rows), limit || PAGE_ROWS_MAX),
+    rows: Math.min(Math.ceil(rows), limit || rowsMax, rowsMax),
     bytes: Math.ceil(MERGED_BYTES_KEPT / length),
     // Many lists end with their first page.
     firstBytes: Math.ceil((2 * (firstBytes ?? PAGE_BYTES_MAX)) / length),
@@ -80,13 +81,15 @@ export async function mergedList(
   return {
     revision: 0,
     cursor: cursorAt({ ...shards, slots: parts.map(({ slots }) => slots) }, revisions),
-    pages: pagesOf(parts, queue, { limit, firstBytes, openHalves, showAdvance }),
+    pages: pagesOf(parts, queue, { limit, rowsMax, firstBytes, openHalves, showAdvance }),
   };
 }
 
 interface Merge {
   /** 0: none. */
   readonly limit: number;
+  /** Of a page. */
+  readonly rowsMax: number;
   readonly firstBytes: number | undefined;
   readonly openHalves: (part: Part) => Promise<Part[]>;
   readonly showAdvance: (part: Part) => void;
@@ -95,7 +98,7 @@ interface Merge {
 async function* pagesOf(
   parts: Part[],
   queue: PartQueue,
-  { limit, firstBytes, openHalves, showAdvance }: Merge,
+  { limit, rowsMax, firstBytes, openHalves, showAdvance }: Merge,
 ): AsyncGenerator<RowPage> {
   const page: KeyValue[] = [];
   let bytesLeft = firstBytes ?? PAGE_BYTES_MAX;
@@ -106,7 +109,7 @@ async function* pagesOf(
     for (let left = limit || Number.POSITIVE_INFINITY; left > 0; ) {
       const part = queue.take();
       if (part === undefined) break;
-      if (page.length === PAGE_ROWS_MAX || bytesLeft <= 0 || (part.needsPage && !mayFetch)) {
+      if (page.length === rowsMax || bytesLeft <= 0 || (part.needsPage && !mayFetch)) {
         yield packRows(page.splice(0), part.key);
         [bytesLeft, mayFetch] = [PAGE_BYTES_MAX, true];
         parts.forEach(showAdvance);
