@@ -11,7 +11,7 @@ import { DEFAULT_SHARD, isPlaced, SYSTEM_SHARD } from '../../registry/placement.
 import { connectedIn } from '../keyspaces/keyspace-view.js';
 import { summaryOf, zoneSummary } from './health-summary.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
-import { keyspaceWarnings } from './keyspace-warnings.js';
+import { keyspaceWarnings, neededNodes } from './keyspace-warnings.js';
 import { hasMajority, neededZones, type ShardVotes, survivalOf } from './survival.js';
 import { type Absence, isAway, nodeWarnings, type Situation } from './node-warnings.js';
 import { isSpare } from './spares.js';
@@ -50,7 +50,7 @@ export function diagnose(
   placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
   { votes, areRightsOn, room }: ServingShards = { votes: [], areRightsOn: false },
 ): Diagnosis {
-  const situation = situationOf(view, answers, votes);
+  const situation = { ...situationOf(view, answers, votes), needed: neededNodes(placed.keyspaces) };
   const { nodes, voters, hasQuorum, hasLeader } = situation;
   const stoppedSystem = votes.find((each) => each.shard === SYSTEM_SHARD && !hasMajority(each));
   const lacksRights = areRightsOn && stoppedSystem !== undefined;
@@ -105,7 +105,7 @@ function situationOf(
   view: ClusterView,
   answers: ReadonlyMap<number, NodeAnswer>,
   votes: readonly ShardVotes[],
-): Situation {
+): Omit<Situation, 'needed'> {
   const answered = [...answers.values()].flatMap((answer) => ('stats' in answer ? [answer.stats] : []));
   const leader = answered.find(({ role }) => role === 'leader');
   const linked = new Set(answered.flatMap(({ links = [] }) => connectedIn(links)));

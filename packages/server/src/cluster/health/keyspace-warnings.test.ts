@@ -7,6 +7,7 @@ import { EMPTY_REGISTRY } from '../../registry/registry.js';
 import { describeKeyspace, placedVotes, reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { type FakeKeyspace, fakeKeyspaces } from '../testing/fake-keyspaces.js';
 import { diagnose, type NodeAnswer, withoutTolerance } from './diagnose.js';
+import type { Absence } from './node-warnings.js';
 
 interface Situation {
   /** Default: 5. The first `voters` vote. */
@@ -14,6 +15,8 @@ interface Situation {
   readonly voters?: number;
   readonly down?: readonly number[];
   readonly lost?: readonly number[];
+  /** Of those that are down. */
+  readonly absence?: Absence;
   readonly isPaused?: boolean;
   readonly systemVoters?: readonly number[];
   readonly areRightsOn?: boolean;
@@ -31,6 +34,8 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   const answers = new Map(
     up.map((nodeId): [number, NodeAnswer] => [nodeId, { stats: { ...stats, nodeId, appliedIndex: 1, lastIndex: 1 } }]),
   );
+  const { absence } = situation;
+  if (absence !== undefined) for (const nodeId of down) answers.set(nodeId, { error: 'no answer', absence });
   const view = { clusterId: '', name: '', epoch: 1, wantedVoters: voters, revision: 1, members, removed: [] };
   const { placement, reports } = fakeKeyspaces(given, up);
   const keyspaces = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
@@ -41,7 +46,7 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   );
   const votes = [...unplaced, ...placedVotes(placement, reports).serving];
   const health = diagnose(view, answers, { keyspaces, isRebalancePaused: isPaused }, { votes, areRightsOn });
-  return { ...health, warnings: health.warnings.slice(diagnose(view, answers).warnings.length) };
+  return { ...health, all: health.warnings, warnings: health.warnings.slice(diagnose(view, answers).warnings.length) };
 }
 
 const on = [3, 4, 5];
@@ -107,7 +112,7 @@ const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, Warnin
   ],
   [
     { a: { shards: [on], reports: { 3: null } } },
-    { down: [4, 5], lost: [4, 5] },
+    { down: [4, 5], lost: [4, 5], absence: 'gone' },
     'KEYSPACE_DOWN',
     `no majority for slots 0-16383 of keyspace a (1 of 1 shard), so reads and writes of their keys fail. Too many replicas are lost or corrupt. To go on with what is left: ${RECOVER}`,
   ],
@@ -115,7 +120,13 @@ const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, Warnin
     { a: { on: [5] } },
     { down: [5], lost: [5] },
     'KEYSPACE_DOWN',
-    `no majority in keyspace a, so reads and writes fail there. Too many replicas are lost or corrupt. To go on with what is left: ${RECOVER}`,
+    `no majority in keyspace a, so reads and writes fail there. Start ${FIVE}: a removal waits until the replicas have moved. If it is lost for good: ${RECOVER}`,
+  ],
+  [
+    { a: { on } },
+    { down: [4, 5], absence: 'starting' },
+    'KEYSPACE_DOWN',
+    `no majority in keyspace a, so reads and writes fail there. Wait for ${FOUR} and ${FIVE} to start`,
   ],
   [
     { a: { on: [5], reports: { 5: null } } },
@@ -231,6 +242,15 @@ test('the system shard counts, and with rights on nothing serves without it', ()
 test('a node with an old list of shards says so, and claims no tolerance', () => {
   const { status, toleratedFailures, problems } = withoutTolerance(healthOf({ a: { on } }));
   assert.deepEqual([status, toleratedFailures, problems.map(({ code }) => code)], ['degraded', 0, ['SHARDS_UNKNOWN']]);
+});
+
+test('no warning advises removing a node that a stopped shard needs', () => {
+  const removable = (given: Record<string, FakeKeyspace>) =>
+    new Set(
+      healthOf(given, { nodes: 6, down: [4, 5, 6], absence: 'stopped' }).all.flatMap((text) => text.match(/kvorum remove \d/g) ?? []),
+    );
+  assert.deepEqual(removable({ a: { on }, b: { on: [1, 2, 5] } }), new Set(['kvorum remove 6']));
+  assert.equal(removable({ b: { on: [1, 2, 5] } }).size, 3);
 });
 
 test('without a quorum, no warning advises recover --keyspace, which needs one', () => {

@@ -8,6 +8,7 @@ import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import { isMajority } from '../../shard/configuration/membership.js';
 import { oversizedShards } from '../keyspaces/split-view.js';
+import type { Absence } from './node-warnings.js';
 import { bytesAtFullest, counted, listed, mayStillRun, nameOf, namesOf, slotsOf, START_WORKERS } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
@@ -18,6 +19,7 @@ const QUOTA_WARNING_PERCENT = 90;
 /** A member, and whether it has answered. */
 export interface HoldingNode extends ClusterMember {
   readonly isAway: boolean;
+  readonly absence?: Absence | undefined;
   readonly isOnlyConnected?: boolean;
   readonly mayRun?: boolean;
   readonly isLogHung?: boolean | undefined;
@@ -44,6 +46,7 @@ export function keyspaceWarnings(
   const up = inState('active').filter((keyspace) => !isDown(keyspace));
   // If no replica has answered, the leader is only unknown.
   const leaderless = having(up, ({ leader, missing, replicas }) => leader === null && missing.length < replicas.length);
+  const needed = neededNodes(keyspaces);
   const restoring = inState('restoring');
   const unloaded = restoring.filter(({ shards }) => shards.length === 0);
   const loading = restoring.filter(({ shards }) => shards.length > 0);
@@ -56,7 +59,9 @@ export function keyspaceWarnings(
       (names) => `no majority in ${names}, so reads and writes fail there. ${advice(byName)}`,
     ),
     ...about('NO_LEADER', leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
-    ...nodes.flatMap((node) => missingOn(node, up, nodes, waiting).map((own) => ({ ...own, nodeId: node.nodeId }))),
+    ...nodes.flatMap((node) =>
+      missingOn(node, up, nodes, waiting, needed.has(node.nodeId)).map((own) => ({ ...own, nodeId: node.nodeId })),
+    ),
     ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...tooFewNodes(up.filter(({ shards }) => !shards.some(({ id }) => waiting.includes(id)))),
     ...nearQuota([...keyspaces.filter(({ name }) => name === 'default'), ...up], false),
@@ -87,6 +92,12 @@ export function isDown({ shards }: KeyspaceInfo): boolean {
   return shards.some(({ hasMajority }) => !hasMajority);
 }
 
+/** Those that a stopped shard waits for. No warning advises removing one of them. */
+export function neededNodes(keyspaces: readonly KeyspaceInfo[]): ReadonlySet<number> {
+  const shards = keyspaces.flatMap((keyspace) => (keyspace.state === 'dropping' ? [] : keyspace.shards));
+  return new Set(shards.flatMap(({ hasMajority, missing }) => (hasMajority ? [] : missing)));
+}
+
 /** No sentence without a keyspace. */
 function about(
   code: WarningCode,
@@ -109,8 +120,11 @@ function stoppedSlots({ name, shards }: KeyspaceInfo): string {
 function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): string {
   const shards = down.flatMap((keyspace) => keyspace.shards.filter(({ hasMajority }) => !hasMajority));
   const missingIds = new Set(shards.flatMap(({ missing }) => missing));
-  const missing = nodes.filter(({ nodeId, state }) => missingIds.has(nodeId) && state !== 'lost');
-  const away = missing.filter(({ isAway }) => isAway);
+  // A removed node stays a member while a shard needs it, so starting it helps.
+  const isGone = ({ nodeId, state, absence }: HoldingNode): boolean =>
+    absence === 'gone' || (state === 'lost' && nodes.some(({ replaces }) => replaces === nodeId));
+  const missing = nodes.filter((node) => missingIds.has(node.nodeId) && !isGone(node));
+  const away = missing.filter(({ isAway, absence }) => isAway && absence !== 'starting');
   const running = away.filter(({ mayRun }) => mayRun);
   const mayCommit = ({ replicas, missing, corrupt }: ShardInfo): boolean =>
     isMajority(
@@ -119,8 +133,11 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
     );
   if (running.length > 0 && shards.some(mayCommit)) return mayStillRun(running);
   const recover = `kvorum recover --keyspace ${down[0]?.name}${down.length > 1 ? ', and the same for each other keyspace' : ''}`;
+  const pending = away.some(({ state }) => state === 'lost') ? ': a removal waits until the replicas have moved' : '';
   if (away.length > 0)
-    return `Start ${listed(away.map(nameOf), 'and')}. If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
+    return `Start ${listed(away.map(nameOf), 'and')}${pending}. If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
+  const starting = missing.filter(({ absence }) => absence === 'starting');
+  if (starting.length > 0) return `Wait for ${listed(starting.map(nameOf), 'and')} to start`;
   const hung = missing.filter(({ isLogHung }) => isLogHung);
   if (hung.length > 0) return `Repair the disk of ${listed(hung.map(nameOf), 'and')}`;
   if (shards.every(({ missing, corrupt }) => missing.length + corrupt.length === 0))
@@ -135,6 +152,7 @@ function missingOn(
   up: readonly KeyspaceInfo[],
   nodes: readonly HoldingNode[],
   waiting: readonly number[],
+  isNeeded: boolean,
 ): readonly Warning[] {
   const { nodeId, isOnlyConnected } = node;
   if (isOnlyConnected) return [];
@@ -144,6 +162,7 @@ function missingOn(
     const what = `${nameOf(node)} is missing as a replica of ${names}`;
     if (node.isLogHung) return `${what}, because its disk hangs`;
     if (!node.isAway) return `${what}: the node answers, and gets a new copy; wait a moment`;
+    if (isNeeded) return `${what}: start it`;
     const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
     if (shards.some(({ id }) => waiting.includes(id))) return `${what}: start it, or add a node`;
     if (shards.every(({ planned }) => !planned.includes(nodeId)))

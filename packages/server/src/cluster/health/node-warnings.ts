@@ -54,6 +54,8 @@ export interface Situation {
   readonly hasLeader: boolean;
   /** Learners that can replace a voter. */
   readonly spares: readonly Seen[];
+  /** The ids of the nodes that a stopped shard waits for. */
+  readonly needed: ReadonlySet<number>;
   /** Nodes that a new cluster waits for; undefined once it has started. */
   readonly awaited: readonly AwaitedNode[] | undefined;
 }
@@ -110,7 +112,7 @@ const rules: readonly Rule[] = [
       `no quorum: ${count}.${ask}${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
     );
   },
-  function awayNodes({ nodes, hasQuorum, spares, awaited }) {
+  function awayNodes({ nodes, hasQuorum, spares, needed, awaited }) {
     if (awaited !== undefined) return [];
     return nodes.filter(isAway).flatMap((node) => {
       if (isTooOld(node, nodes)) return [];
@@ -143,7 +145,8 @@ const rules: readonly Rule[] = [
         return warnOf(node, 'NODE_UNREACHABLE', `${what}, but it is still connected: ${advice}`);
       }
       if (node.membership !== 'voter') {
-        return warnOf(node, 'NODE_DOWN', `${what}: start it, or remove it with kvorum remove ${node.nodeId}`);
+        const other = needed.has(node.nodeId) ? '' : `, or remove it with kvorum remove ${node.nodeId}`;
+        return warnOf(node, 'NODE_DOWN', `${what}: start it${other}`);
       }
       const [spare] = spares;
       const pinned = nodes.find(({ pin, state, health }) => {
