@@ -247,7 +247,9 @@ test('a node with an old list of shards says so, and claims no tolerance', () =>
 test('no warning advises removing a node that a stopped shard needs', () => {
   const removable = (given: Record<string, FakeKeyspace>) =>
     new Set(
-      healthOf(given, { nodes: 6, down: [4, 5, 6], absence: 'stopped' }).all.flatMap((text) => text.match(/kvorum remove \d/g) ?? []),
+      healthOf(given, { nodes: 6, down: [4, 5, 6], absence: 'stopped' }).all.flatMap(
+        (text) => text.match(/kvorum remove \d/g) ?? [],
+      ),
     );
   assert.deepEqual(removable({ a: { on }, b: { on: [1, 2, 5] } }), new Set(['kvorum remove 6']));
   assert.equal(removable({ b: { on: [1, 2, 5] } }).size, 3);
