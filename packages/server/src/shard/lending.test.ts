@@ -89,6 +89,14 @@ test('keys get their room from the user who holds most, idle connections first',
   assert.ok(oldest !== undefined && watches.open.has(oldest));
 });
 
+test('lending leaves room for what malloc keeps beside the keys, but no more on a large node', () => {
+  const keptMiB = (mebibytes: number, dataMiB: number): number => {
+    const { plan, tick } = nodeOf(mebibytes);
+    return Math.round((plan.rest - 2 * plan.transfers - tick(dataMiB * MIB).freeBytes) / MIB) - dataMiB;
+  };
+  assert.deepEqual([keptMiB(512, 0), keptMiB(512, 100), keptMiB(512, 160), keptMiB(2_048, 800)], [0, 40, 64, 64]);
+});
+
 test('each kind always gets its own part, and nothing is ended twice for the same need', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const random = createSeededRandom(seed);
