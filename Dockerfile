@@ -20,7 +20,9 @@ COPY --from=build /build/lib /app/lib
 COPY package.json LICENSE NOTICE deploy/docker/healthcheck.mjs /app/
 RUN ln -s /app/lib/bin.js /usr/local/bin/kvorum \
  && install -d -o node -g node -m 0700 /data
+# With one arena, malloc keeps less freed memory, so keys and watches get more: docs/memory.md.
 ENV NODE_ENV=production \
+    MALLOC_ARENA_MAX=1 \
     KVORUM_DATA_DIR=/data/kvorum \
     KVORUM_CLIENT_ADDRESS=0.0.0.0:2379 \
     KVORUM_OPS_ADDRESS=127.0.0.1:2381

@@ -60,6 +60,8 @@ export interface Memory {
   readonly limitBytes: number;
   /** The limit of long-lived JavaScript objects. */
   readonly heapBytes: number;
+  /** The part of the limit that `malloc` may keep after it was freed, beyond what it keeps with Node.js 20. */
+  readonly mallocBytes?: number;
   /** Keeps dead objects below about this size, if the process runs only nodes. */
   limitGarbage(bytes: number): void;
 }

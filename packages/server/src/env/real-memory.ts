@@ -6,14 +6,21 @@ import { cgroupLimit } from './cgroup-limit.js';
 import { limitGarbage } from './dedicated-heap.js';
 import type { Memory } from './env.js';
 
+/** glibc keeps freed memory for each thread. With Node.js 26, a full node then takes this much more than with 20. */
+const ARENA_BYTES = 64 * 1024 * 1024;
+
 export function readMemory(): Memory {
   // V8's figure includes the young generation, which can be most of a small heap.
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const givenMiB = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]);
   // Without a limit, Node.js reports 0, nothing, or a huge number.
   const limit = readIfPossible('/proc/self/cgroup') !== '' ? cgroupLimit(readIfPossible) : process.constrainedMemory();
+  const limitBytes = Math.min(totalmem(), limit || Number.POSITIVE_INFINITY);
+  const hasArenas = process.platform === 'linux' && process.env['MALLOC_ARENA_MAX'] !== '1';
   return {
-    limitBytes: Math.min(totalmem(), limit || Number.POSITIVE_INFINITY),
+    limitBytes,
+    mallocBytes:
+      hasArenas && Number.parseInt(process.versions.node, 10) > 20 ? Math.min(ARENA_BYTES, limitBytes / 8) : 0,
     heapBytes: givenMiB > 0 ? givenMiB * 2 ** 20 : getHeapStatistics().heap_size_limit,
     limitGarbage,
   };

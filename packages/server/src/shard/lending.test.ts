@@ -63,6 +63,20 @@ test('an empty node lends its memory, within its heap', () => {
   ]);
 });
 
+test('what malloc keeps makes the parts smaller only where the limit has no room for it', () => {
+  const memory = { limitBytes: 512 * MIB, heapBytes: 256 * MIB, mallocBytes: 64 * MIB, limitGarbage: () => undefined };
+  const parts = (['auto', 512 * MIB, 448 * MIB, 256 * MIB] as const).map((memoryBytes) => {
+    const { total, data, watchesMax } = planMemory({ memory }, { memoryBytes, storage: 'disk' });
+    return [total / MIB, data / MIB, watchesMax];
+  });
+  assert.deepEqual(parts, [
+    [512, 132, 6_553],
+    [512, 132, 6_553],
+    [448, 132, 6_553],
+    [256, 48, 2_184],
+  ]);
+});
+
 test('keys get their room from the user who holds most, idle connections first', () => {
   const { plan, watches, connections, tick } = nodeOf(512);
   connections.add('connection', 1, 2_000);
@@ -87,14 +101,6 @@ test('keys get their room from the user who holds most, idle connections first',
   assert.deepEqual(counts(), [0, 1_138, 7_738, 500, 1_000]);
   assert.deepEqual([watches.allowed, connections.allowed], [watches.own, connections.own]);
   assert.ok(oldest !== undefined && watches.open.has(oldest));
-});
-
-test('lending leaves room for what malloc keeps beside the keys, but no more on a large node', () => {
-  const keptMiB = (mebibytes: number, dataMiB: number): number => {
-    const { plan, tick } = nodeOf(mebibytes);
-    return Math.round((plan.rest - 2 * plan.transfers - tick(dataMiB * MIB).freeBytes) / MIB) - dataMiB;
-  };
-  assert.deepEqual([keptMiB(512, 0), keptMiB(512, 100), keptMiB(512, 160), keptMiB(2_048, 800)], [0, 40, 64, 64]);
 });
 
 test('each kind always gets its own part, and nothing is ended twice for the same need', () => {

@@ -11,9 +11,6 @@ import type { MemoryPlan } from './memory-plan.js';
 const LENT_SHARE = 0.9;
 /** Watches and connections count what they take of the heap. The process grows by more. */
 const RESIDENT_PER_HEAP_BYTE = 1.25;
-/** `malloc` keeps freed buffers for each thread that has written keys: this share of the keys' memory, up to a limit. */
-const MALLOC_SHARE = 0.4;
-const MALLOC_BYTES_MAX = 64 * 1024 * 1024;
 /** With more live objects than this, V8 does little else than collect garbage. */
 const HEAP_SHARE_MAX = 0.8;
 
@@ -48,7 +45,7 @@ export function lend(
   dataBytes: number,
   borrowers: readonly Borrower[],
 ): { readonly freeBytes: number; readonly ended: number } {
-  const unused = rest - dataBytes - Math.min(MALLOC_SHARE * dataBytes, MALLOC_BYTES_MAX) - 2 * transfers;
+  const unused = rest - dataBytes - 2 * transfers;
   // Leases, sessions and the records of `storage: memory` are on the heap, too.
   const heapShare = HEAP_SHARE_MAX - dataBytes / rest;
   const room = heapShare > 0 ? Math.min(unused / RESIDENT_PER_HEAP_BYTE, heap * heapShare) : 0;

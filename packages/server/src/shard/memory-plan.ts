@@ -50,11 +50,13 @@ export function planMemory(
   { memory }: Pick<Env, 'memory'>,
   { memoryBytes, storage }: Pick<ResolvedNodeOptions, 'memoryBytes' | 'storage'>,
 ): MemoryPlan {
-  const { limitBytes = Number.POSITIVE_INFINITY, heapBytes = Number.POSITIVE_INFINITY } = memory ?? {};
+  const { limitBytes = Number.POSITIVE_INFINITY, heapBytes = Number.POSITIVE_INFINITY, mallocBytes = 0 } = memory ?? {};
   const total = memoryBytes === 'auto' ? limitBytes : memoryBytes;
-  const rest = Math.max(total - Math.min(PROCESS_BYTES_MIN + total / 8, PROCESS_BYTES_MAX), total / 4);
+  // What `malloc` keeps takes nothing from a node that has room beside its `memoryBytes`.
+  const usable = Math.min(total, Math.max(total, limitBytes) - mallocBytes);
+  const rest = Math.max(usable - Math.min(PROCESS_BYTES_MIN + usable / 8, PROCESS_BYTES_MAX), usable / 4);
   // What clients can count on leaves the process its largest part, because their load is what makes it grow.
-  const spare = Math.max(total - PROCESS_BYTES_MAX, total / 4);
+  const spare = Math.max(usable - PROCESS_BYTES_MAX, usable / 4);
   const heap = Math.max(heapBytes - EMPTY_HEAP_BYTES, heapBytes / 4);
   const data = Math.floor(rest / 2);
   // Records count for more where they would fill half of the heap before they fill their part.
