@@ -1,7 +1,6 @@
 /** The dead letters in the overview: those of all queues that the user may read. */
 import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { JSX } from 'preact';
-import { useRef } from 'preact/hooks';
 import type { KeyspaceInfo } from './cluster.js';
 import { count, counted, named } from './format.js';
 import { showKey } from './key.js';
@@ -37,10 +36,8 @@ export function DeadLetters({ keyspaces }: { readonly keyspaces: readonly Keyspa
     ({ name, state, keys, quota }) =>
       state === 'active' && keys > 0 && (quota?.whenFull ?? 'refuse') === 'refuse' && maySeeRecipes(me, name),
   );
-  const latest = useRef({ me, searched });
-  latest.current = { me, searched };
   const [letters] = usePolled<Letters>(
-    (known, signal) => readLetters(latest.current.me, latest.current.searched, known, signal),
+    (known, signal) => readLetters(me, searched, known, signal),
     searched.length,
     EVERY_MS,
   );

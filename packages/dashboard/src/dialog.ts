@@ -1,6 +1,7 @@
 /** What all dialogs have in common. */
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { pauseClicks } from './action.js';
 
 /**
  * Returns the ref for a `<dialog>`, and shows it as a modal one. It closes when the place changes, because the
@@ -11,6 +12,7 @@ export function useDialog(): RefObject<HTMLDialogElement | null> {
   useLayoutEffect(() => {
     const close = (): void => dialog.current?.close();
     dialog.current?.showModal();
+    pauseClicks();
     addEventListener('hashchange', close);
     return () => removeEventListener('hashchange', close);
   }, []);

@@ -103,10 +103,6 @@ export function dropDrafts(): void {
   unsaved.clear();
 }
 
-addEventListener('beforeunload', (event) => {
-  if (hasDrafts()) event.preventDefault();
-});
-
 export interface KeyProps {
   /** With the base of its keyspace. */
   readonly path: string;

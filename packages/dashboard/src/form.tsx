@@ -1,39 +1,37 @@
-/** A form that sends one request, and shows its error. */
+/** A form that runs one action, and shows why it did not work. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { messageOf } from './request.js';
+import { act, type Action, ActionButton } from './action.js';
 
 export type Values = Readonly<Partial<Record<string, string>>>;
 
 interface FormProps {
   /** The text of its button. */
   readonly action: string;
+  /** That of its {@link Action}, if the button's text does not name the target. */
+  readonly title?: string;
   /** Gets the fields that are not empty. */
-  readonly run: (values: Values) => Promise<unknown>;
+  readonly run: (values: Values) => ReturnType<Action['run']>;
   readonly hasFocus?: boolean;
   readonly isDestructive?: boolean;
   readonly children: ComponentChildren;
 }
 
-export function Form({ action, run, hasFocus = false, isDestructive = false, children }: FormProps): JSX.Element {
+export function Form({ action, title = action, run, hasFocus, isDestructive, children }: FormProps): JSX.Element {
   const element = useRef<HTMLFormElement>(null);
-  const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
+  const [problem, setProblem] = useState<string>();
   useEffect(() => {
     if (hasFocus) element.current?.querySelector('input')?.focus();
   }, []);
-  const submit = async (form: HTMLFormElement): Promise<void> => {
+  const submit = async (form: HTMLFormElement): ReturnType<Action['run']> => {
     const values: Record<string, string> = {};
     new FormData(form).forEach((value, name) => {
       if (typeof value === 'string' && value !== '') values[name] = value;
     });
-    setState({ isBusy: true });
-    try {
-      await run(values);
-      for (const input of form.querySelectorAll('input')) input.value = '';
-      setState({ isBusy: false });
-    } catch (error) {
-      setState({ isBusy: false, problem: messageOf(error) });
-    }
+    setProblem(undefined);
+    const done = await run(values);
+    for (const input of form.querySelectorAll('input')) input.value = input.defaultValue;
+    return done;
   };
   return (
     <form
@@ -42,20 +40,36 @@ export function Form({ action, run, hasFocus = false, isDestructive = false, chi
       method="post"
       onSubmit={(event) => {
         event.preventDefault();
-        if (!state.isBusy) void submit(event.currentTarget);
+        const form = event.currentTarget;
+        void act({ title, run: () => submit(form) }, (text) => (setProblem(text), form.checkVisibility()));
       }}
     >
       {children}
-      <button class={isDestructive ? 'primary destructive' : 'primary'} aria-busy={state.isBusy}>
+      <ActionButton title={title} class={isDestructive ? 'primary destructive' : 'primary'}>
         {action}
-      </button>
-      {state.problem && (
-        <p class="danger" role="alert">
-          {state.problem}
-        </p>
-      )}
+      </ActionButton>
+      {problem && <Problem text={problem} />}
     </form>
   );
+}
+
+/** Scrolls into view when it appears. */
+export function Problem({ text }: { readonly text: string }): JSX.Element {
+  const element = useRef<HTMLParagraphElement>(null);
+  useEffect(() => {
+    element.current?.scrollIntoView({ block: 'nearest' });
+  }, [text]);
+  return (
+    <p ref={element} class="danger" role="alert">
+      {text}
+    </p>
+  );
+}
+
+/** Whether leaving the page would lose what the user has typed into a {@link Form}. */
+export function hasTypedText(): boolean {
+  const fields = document.querySelectorAll<HTMLInputElement | HTMLTextAreaElement>('.form :is(input, textarea)');
+  return [...fields].some(({ value, defaultValue }) => value !== defaultValue);
 }
 
 interface FieldProps {

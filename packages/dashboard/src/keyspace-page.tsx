@@ -3,7 +3,7 @@ import { cacheText, movesText, quotaText } from '@kvorum/server/internal/cluster
 import type { KeyLocation, Rebalance } from '@kvorum/server/internal/membership/keyspace-service.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type Action, ActionButton, Confirm, hasLeader, type Runner } from './actions.js';
+import { type NodeAction, NodeButton, Confirm, hasLeader, type Runner } from './node-actions.js';
 import { type Cluster, type KeyspaceInfo, type Node, nodesOf, type ShardInfo } from './cluster.js';
 import { bytes, count, counted, named } from './format.js';
 import { binaryOf, boundsOfPath, keyPath, percent } from './key.js';
@@ -22,11 +22,10 @@ interface Props {
   readonly name: string;
   readonly cluster: Cluster;
   readonly runner: Runner | undefined;
-  readonly onLateFailure: (text: string) => void;
 }
 
-export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): JSX.Element {
-  const [action, setAction] = useState<Action>();
+export function KeyspacePage({ name, cluster, runner }: Props): JSX.Element {
+  const [action, setAction] = useState<NodeAction>();
   const me = useMe();
   const start = startOf(me, name);
   const nodes = nodesOf(cluster);
@@ -52,11 +51,7 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
           {level !== 'ok' && level !== 'moving' && <a href="#">What to do</a>}
           {start && <a href={hashOf(start)}>Browse its keys</a>}
           {me.abilities.includes('operate') && runner?.actions.includes('add') && (
-            <ActionButton
-              action={{ name: 'add', node: undefined }}
-              isPossible={hasLeader(nodes)}
-              onChoose={setAction}
-            />
+            <NodeButton action={{ name: 'add', node: undefined }} isPossible={hasLeader(nodes)} onChoose={setAction} />
           )}
         </div>
         {keyspace.splitAtBytes && <p>A shard splits when it exceeds {bytes(keyspace.splitAtBytes)}.</p>}
@@ -64,9 +59,7 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
         {keyspace.cache && <p>{cacheText(keyspace).join(' ')}</p>}
       </section>
       {keyspace.shards.length > 0 && <Placement keyspace={keyspace} nodes={nodes} />}
-      {runner && action && (
-        <Confirm {...{ action, nodes, keyspaces, runner, onLateFailure }} onClose={() => setAction(undefined)} />
-      )}
+      {runner && action && <Confirm {...{ action, nodes, keyspaces, runner }} onClose={() => setAction(undefined)} />}
     </>
   );
 }

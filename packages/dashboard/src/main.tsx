@@ -1,18 +1,20 @@
 /** The dashboard's entry point. The URL fragment selects the page. */
 import { type JSX, render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Runner } from './actions.js';
-import { messageOf, RequestError, requestJson } from './request.js';
+import { ActionButton, hasOpenOutcomes, hasRunningActions, Outcomes, useActions } from './action.js';
+import { RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { type Cluster, followCluster, type LiveState } from './cluster.js';
 import { Coordination } from './coordination.js';
 import { hashWithLoad, resumeLoad } from './demo-load.js';
 import { hasDrafts } from './edited-key.js';
+import { hasTypedText } from './form.js';
 import { Keys } from './keys.js';
 import { KeyspacePage } from './keyspace-page.js';
 import { Keyspaces } from './keyspaces.js';
 import { Load } from './load.js';
 import { grantsFor, type Me, MeContext, startOf, useMe } from './me.js';
+import type { Runner } from './node-actions.js';
 import { Overview } from './overview.js';
 import { type KeyPlace, keyPlaceOf, keyspaceOf } from './place.js';
 import { QueuePage } from './queue-page.js';
@@ -133,18 +135,15 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
   const { cluster, problem, other, runner, isReadOnly } = useCluster(
     place !== undefined && me.abilities.includes('observe'),
   );
-  const [failures, setFailures] = useState<readonly string[]>([]);
-  const addFailure = (text: string): void => setFailures((earlier) => [...earlier, text]);
-  const signOut = (): void =>
-    void session.signOut().catch((error) => addFailure(`Signing out failed: ${messageOf(error)}`));
+  useActions();
   const status = problem === undefined ? cluster?.health.status : 'no answer';
   useEffect(() => {
     document.title = cluster === undefined ? 'kvorum' : `${status} · ${cluster.name} · kvorum`;
   }, [cluster === undefined, status]);
   useEffect(() => {
-    // Switching to another node would lose drafts and failure messages.
-    if (other !== undefined && !hasDrafts() && failures.length === 0) location.replace(other + hashWithLoad());
-  }, [other, failures]);
+    if (other !== undefined && !hasUnfinishedWork() && !hasTypedText() && !hasOpenOutcomes())
+      location.replace(other + hashWithLoad());
+  });
   const links = isReadOnly ? [['', 'Overview (read-only)']] : pagesOf(me).map((name) => [name, pages[name]]);
   return (
     <>
@@ -164,9 +163,9 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
           <span class="account">
             {me.user}{' '}
             {(me.user !== null || session.hasEnded) && (
-              <button type="button" onClick={signOut}>
+              <ActionButton title="Sign out" run={session.signOut}>
                 Sign out
-              </button>
+              </ActionButton>
             )}
             {me.user === null && place && <a href="#sign-in">Sign in</a>}
           </span>
@@ -178,14 +177,10 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
           {(place?.page === '' || place?.page === 'keyspaces') && cluster && ' Below is the last known state.'}
         </p>
       )}
-      {failures.length > 0 && <Failures texts={failures} onDismiss={() => setFailures([])} />}
       <main class={problem && 'outdated'}>
-        {place ? (
-          <Content place={place} cluster={cluster} runner={runner} onLateFailure={addFailure} />
-        ) : (
-          <SignIn session={session} />
-        )}
+        {place ? <Content place={place} cluster={cluster} runner={runner} /> : <SignIn session={session} />}
       </main>
+      <Outcomes />
     </>
   );
 }
@@ -194,19 +189,16 @@ interface ContentProps {
   readonly place: Route;
   readonly cluster: Cluster | undefined;
   readonly runner: Runner | undefined;
-  readonly onLateFailure: (text: string) => void;
 }
 
-function Content({ place, cluster, ...acting }: ContentProps): JSX.Element {
+function Content({ place, cluster, runner }: ContentProps): JSX.Element {
   const { page, keys, keyspace, prefix, state } = place;
   const me = useMe();
   if (page === undefined)
     return <p class="panel">You may neither read keys nor observe the cluster. Ask root for a role.</p>;
   if (page === 'queues' && place.queue !== undefined) {
     const queue = queueAt(keyspace ?? 'default', prefix ?? '', place.queue);
-    return (
-      <QueuePage key={`${keyspace} ${queue.prefix}`} queue={queue} state={state} onLateFailure={acting.onLateFailure} />
-    );
+    return <QueuePage key={`${keyspace} ${queue.prefix}`} queue={queue} state={state} />;
   }
   if (page === 'keys' || page === 'queues' || page === 'coordination') {
     const Recipes = page === 'queues' ? Queues : Coordination;
@@ -225,14 +217,14 @@ function Content({ place, cluster, ...acting }: ContentProps): JSX.Element {
       </>
     );
   }
-  if (page === 'users') return <Users onFailure={acting.onLateFailure} />;
+  if (page === 'users') return <Users />;
   if (page === 'load') return <Load />;
   if (page === 'timeline') return <Timeline />;
   if (page === 'charts') return <Charts />;
   if (cluster === undefined) return <p>Loading …</p>;
-  if (page === '') return <Overview cluster={cluster} {...acting} />;
+  if (page === '') return <Overview cluster={cluster} runner={runner} />;
   if (keyspace === undefined) return <Keyspaces keyspaces={cluster.health.keyspaces} />;
-  return <KeyspacePage key={keyspace} name={keyspace} cluster={cluster} {...acting} />;
+  return <KeyspacePage key={keyspace} name={keyspace} cluster={cluster} runner={runner} />;
 }
 
 interface ElsewhereProps {
@@ -258,24 +250,12 @@ function Elsewhere({ page, current, cluster }: ElsewhereProps): JSX.Element | nu
   );
 }
 
-interface FailuresProps {
-  readonly texts: readonly string[];
-  readonly onDismiss: () => void;
+function hasUnfinishedWork(): boolean {
+  return hasDrafts() || hasRunningActions();
 }
 
-function Failures({ texts, onDismiss }: FailuresProps): JSX.Element {
-  return (
-    <div class="problem failures" role="alert">
-      <div>
-        {texts.map((text, at) => (
-          <p key={at}>{text}</p>
-        ))}
-      </div>
-      <button type="button" onClick={onDismiss}>
-        Dismiss
-      </button>
-    </div>
-  );
-}
+addEventListener('beforeunload', (event) => {
+  if (hasUnfinishedWork()) event.preventDefault();
+});
 
 render(<App />, document.body);

@@ -2,15 +2,15 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
-  type Action,
-  ActionButton,
+  type NodeAction,
+  NodeButton,
   type ActionName,
   actionsFor,
   Confirm,
   type Runner,
   hasLeader,
   NEEDS_LEADER,
-} from './actions.js';
+} from './node-actions.js';
 import { type Cluster, type Node, nodesOf } from './cluster.js';
 import { DeadLetters } from './dead-letters.js';
 import { DemoLoad, mayRunLoad } from './demo-load.js';
@@ -27,15 +27,14 @@ interface Props {
   /** If undefined, as on the ops port, the page shows no actions and no log. */
   readonly runner: Runner | undefined;
   /** Called if an action fails after its dialog was closed. Another page may be open by then. */
-  readonly onLateFailure: (text: string) => void;
 }
 
-export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element {
+export function Overview({ cluster, runner }: Props): JSX.Element {
   const nodes = nodesOf(cluster);
   const me = useMe();
   const { keyspaces } = cluster.health;
   const mayAct = me.abilities.includes('operate');
-  const [chosen, choose] = useState<Action>();
+  const [chosen, choose] = useState<NodeAction>();
   return (
     <>
       <Health cluster={cluster} />
@@ -56,7 +55,7 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
       </section>
       {mayAct && runner?.actions.includes('add') && (
         <p>
-          <ActionButton action={{ name: 'add', node: undefined }} isPossible={hasLeader(nodes)} onChoose={choose} />
+          <NodeButton action={{ name: 'add', node: undefined }} isPossible={hasLeader(nodes)} onChoose={choose} />
           {!hasLeader(nodes) && <span class="quiet"> {NEEDS_LEADER}</span>}
         </p>
       )}
@@ -81,7 +80,6 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           keyspaces={cluster.health.keyspaces}
           runner={runner}
           onClose={() => choose(undefined)}
-          onLateFailure={onLateFailure}
         />
       )}
     </>
@@ -116,7 +114,7 @@ interface CardProps {
   readonly actions: readonly ActionName[];
   /** Those that work now. */
   readonly possible: readonly ActionName[];
-  readonly onChoose: (action: Action) => void;
+  readonly onChoose: (action: NodeAction) => void;
 }
 
 function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
@@ -157,7 +155,7 @@ function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
       </dl>
       <div class="buttons">
         {actions.map((name) => (
-          <ActionButton key={name} action={{ name, node }} isPossible={possible.includes(name)} onChoose={onChoose} />
+          <NodeButton key={name} action={{ name, node }} isPossible={possible.includes(name)} onChoose={onChoose} />
         ))}
       </div>
       {actions.some((name) => !possible.includes(name)) && <small class="quiet">{NEEDS_LEADER}</small>}

@@ -4,6 +4,7 @@ import type { JobState } from '@kvorum/client/internal/recipes/queue/job-lists.j
 import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { ActionButton } from './action.js';
 import { dateAndTime } from './format.js';
 import { Coloured } from './json.js';
 import { keyPath, showKey } from './key.js';
@@ -23,38 +24,32 @@ import {
   runNow,
 } from './stored-queues.js';
 
-/** Runs an action of the user. `run` may resolve with a sentence about its result. */
-export type Act = (title: string, run: () => Promise<string | undefined>) => void;
-
 /** The rest of a longer error is shown on demand. */
 const ERROR_CHARS = 500;
 
 interface JobsProps {
   readonly queue: Queue;
-  /** Reads again at once when this changes. */
-  readonly version: number;
-  /** Undefined if the user may not change the queue. */
-  readonly act: Act | undefined;
+  readonly mayChange: boolean;
 }
 
-export function Jobs({ queue, state, version, act }: JobsProps & { readonly state: JobState }): JSX.Element {
+export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: JobState }): JSX.Element {
   return (
-    <Paged read={(after, known) => readJobs(queue, state, after, known)} version={version}>
-      {(job, rows) => <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows} act={act} />}
+    <Paged read={(after, known) => readJobs(queue, state, after, known)}>
+      {(job, rows) => <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows} mayChange={mayChange} />}
     </Paged>
   );
 }
 
 /** Follows one job through its states, up to its result. */
-export function JobById({ queue, id, version, act }: JobsProps & { readonly id: string }): JSX.Element {
-  const [found, problem] = usePolled<FoundJob>((known) => readJob(queue, id, known?.rows), version);
+export function JobById({ queue, id, mayChange }: JobsProps & { readonly id: string }): JSX.Element {
+  const [found, problem] = usePolled<FoundJob>((known) => readJob(queue, id, known?.rows));
   const shown = showKey({ key: id });
   return (
     <>
       {problem && <p class="danger">{problem}</p>}
       {found === undefined && !problem && <p class="quiet">Loading …</p>}
       <ol class="jobs" aria-label="Jobs">
-        {found?.job && <JobItem queue={queue} job={found.job} rows={found.rows} act={act} showsState />}
+        {found?.job && <JobItem queue={queue} job={found.job} rows={found.rows} mayChange={mayChange} showsState />}
         {found?.result !== undefined && (
           <li>
             <div>
@@ -77,7 +72,7 @@ export function JobById({ queue, id, version, act }: JobsProps & { readonly id: 
 
 export function Repeating({ queue }: { readonly queue: Queue }): JSX.Element {
   return (
-    <Paged read={(after, known) => readRepeating(queue, after, known)} version={0}>
+    <Paged read={(after, known) => readRepeating(queue, after, known)}>
       {({ name, every, cron, timeZone, nextAtMs, value }) => (
         <li key={name}>
           <div>
@@ -96,16 +91,15 @@ export function Repeating({ queue }: { readonly queue: Queue }): JSX.Element {
 
 interface PagedProps<T> {
   readonly read: (after: string, known: LargeRows | undefined) => Promise<Page<T>>;
-  readonly version: number;
   readonly children: (item: T, rows: LargeRows) => JSX.Element;
 }
 
-function Paged<T>({ read, version, children }: PagedProps<T>): JSX.Element {
+function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
   const [starts, setStarts] = useState<readonly string[]>([]);
   const after = starts.at(-1) ?? '';
   const [page, problem] = usePolled<Page<T> & { readonly after: string }>(
     async (known) => ({ ...(await read(after, known?.rows)), after }),
-    `${version} ${after}`,
+    after,
   );
   const shown = page?.after === after ? page : undefined;
   return (
@@ -125,11 +119,11 @@ interface JobItemProps {
   readonly queue: Queue;
   readonly job: Job;
   readonly rows: LargeRows;
-  readonly act: Act | undefined;
+  readonly mayChange: boolean;
   readonly showsState?: boolean;
 }
 
-function JobItem({ queue, job, rows, act, showsState }: JobItemProps): JSX.Element {
+function JobItem({ queue, job, rows, mayChange, showsState }: JobItemProps): JSX.Element {
   const { id, value, group, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
   const { keys, json } = value;
   // The link leads to the key with the whole value.
@@ -151,7 +145,7 @@ function JobItem({ queue, job, rows, act, showsState }: JobItemProps): JSX.Eleme
             {fact}
           </span>
         ))}
-        {act && job.state !== 'active' && <Buttons queue={queue} job={job} rows={rows} act={act} />}
+        {mayChange && job.state !== 'active' && <Buttons queue={queue} job={job} rows={rows} mayChange={mayChange} />}
       </div>
       <Value json={json} />
       {progress !== undefined && (
@@ -171,21 +165,17 @@ function JobItem({ queue, job, rows, act, showsState }: JobItemProps): JSX.Eleme
   );
 }
 
-function Buttons({ queue, job: { id, state, value }, rows, act }: JobItemProps & { readonly act: Act }): JSX.Element {
+function Buttons({ queue, job: { id, state, value }, rows }: JobItemProps): JSX.Element {
   const shown = showKey({ key: id });
-  const change = (done: string, writesOf: typeof retryWrites) => async (): Promise<string> =>
-    (await changeLetter(queue, value.keys, rows, writesOf))
-      ? `${done} ${shown}.`
-      : `Nothing was done, because the dead letter ${shown} has changed or is gone.`;
+  const change = (done: string, writesOf: typeof retryWrites) => async (): Promise<string> => {
+    if (await changeLetter(queue, value.keys, rows, writesOf)) return `${done} ${shown}.`;
+    throw new Error('the dead letter has changed or is gone, so nothing was done');
+  };
   const cancel = (): Promise<string> => cancelJob(queue, id).then(() => `Deleted ${shown}.`);
-  const button = (title: string, run: () => Promise<string>, question?: string): JSX.Element => (
-    <button
-      type="button"
-      class={question && 'destructive'}
-      onClick={() => (!question || confirm(question)) && act(title, run)}
-    >
-      {title}
-    </button>
+  const button = (label: string, run: () => Promise<string>, question?: string): JSX.Element => (
+    <ActionButton title={`${label}: ${shown}`} question={question} run={run} class={question && 'destructive'}>
+      {label}
+    </ActionButton>
   );
   return (
     <span class="buttons">

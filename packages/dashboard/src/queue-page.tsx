@@ -4,14 +4,15 @@ import { retryAllLetters } from '@kvorum/client/internal/recipes/queue/dead-lett
 import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import type { JSX, RenderableProps } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { ActionButton } from './action.js';
 import { FigureList } from './figures.js';
 import { count, counted, duration } from './format.js';
 import { showKey } from './key.js';
 import { mayUse, useMe } from './me.js';
 import { hashOfJob, hashOfQueue, hashOfRecipes, jobIdOf } from './place.js';
 import { callOf, type Queue } from './queue-calls.js';
-import { type Act, JobById, Jobs, Repeating } from './queue-jobs.js';
+import { JobById, Jobs, Repeating } from './queue-jobs.js';
 import { showName } from './recipes.js';
 import { messageOf } from './request.js';
 import { usePolled } from './section.js';
@@ -37,8 +38,6 @@ interface Props {
   readonly queue: Queue;
   /** From the address, so it can be anything. */
   readonly state: string | undefined;
-  /** Called if an action fails after the user has left the page. */
-  readonly onLateFailure: (text: string) => void;
 }
 
 export function QueuePage(props: Props): JSX.Element {
@@ -55,14 +54,12 @@ export function QueuePage(props: Props): JSX.Element {
   );
 }
 
-function ReadableQueue({ queue, state, onLateFailure }: Props): JSX.Element {
+function ReadableQueue({ queue, state }: Props): JSX.Element {
   const me = useMe();
   const name = showName(queue.keyspace, queue.name);
-  const { act, outcome, version } = useActions(name, onLateFailure);
-  const [summary, problem] = usePolled(() => readSummary(queue), version);
+  const [summary, problem] = usePolled(() => readSummary(queue));
   const [ageMs, ageProblem] = usePolled(() => readAgeMs(queue));
   const mayChange = mayUse(me, 'write', queue.keyspace, queue.prefix);
-  const isBusy = outcome?.kind === 'busy';
   const toggle = summary?.isPaused ? 'Resume' : 'Pause';
   const retryAll = async (): Promise<string> => {
     try {
@@ -83,24 +80,19 @@ function ReadableQueue({ queue, state, onLateFailure }: Props): JSX.Element {
         </h1>
         <span class="buttons">
           {summary && mayUse(me, 'write', queue.keyspace, pauseKey(queue.prefix)) && (
-            <button
-              type="button"
-              aria-busy={isBusy}
-              onClick={() => act(toggle, () => setPaused(queue, !summary.isPaused))}
-            >
+            <ActionButton title={`${toggle} ${name}`} run={() => setPaused(queue, !summary.isPaused)}>
               {toggle}
-            </button>
+            </ActionButton>
           )}
           {summary && mayChange && (
-            <button
-              type="button"
-              disabled={summary.dead === 0 || isBusy}
-              onClick={() =>
-                confirm(`Retry ${counted(summary.dead, 'dead letter')} of ${name}?`) && act('Retry all', retryAll)
-              }
+            <ActionButton
+              title={`Retry all of ${name}`}
+              question={`Retry ${counted(summary.dead, 'dead letter')} of ${name}?`}
+              run={retryAll}
+              disabled={summary.dead === 0}
             >
               Retry all
-            </button>
+            </ActionButton>
           )}
         </span>
       </div>
@@ -109,33 +101,17 @@ function ReadableQueue({ queue, state, onLateFailure }: Props): JSX.Element {
         <p>Workers take no jobs from this queue. Running jobs go on, and jobs can still be added.</p>
       )}
       <FigureList figures={figures} />
-      <p
-        class={`outcome ${outcome?.kind === 'failed' ? 'danger' : ''}`}
-        role={outcome?.kind === 'failed' ? 'alert' : 'status'}
-      >
-        {outcome?.text}
-      </p>
-      <JobsPanel
-        queue={queue}
-        state={state}
-        summary={summary}
-        version={version}
-        act={mayChange ? act : undefined}
-        isBusy={isBusy}
-      />
+      <JobsPanel queue={queue} state={state} summary={summary} mayChange={mayChange} />
     </>
   );
 }
 
-interface PanelProps extends Pick<Props, 'queue' | 'state'> {
+interface PanelProps extends Props {
   readonly summary: Summary | undefined;
-  readonly version: number;
-  /** Undefined if the user may not change the queue. */
-  readonly act: Act | undefined;
-  readonly isBusy: boolean;
+  readonly mayChange: boolean;
 }
 
-function JobsPanel({ queue, state: given, summary, version, act, isBusy }: PanelProps): JSX.Element {
+function JobsPanel({ queue, state: given, summary, mayChange }: PanelProps): JSX.Element {
   const id = jobIdOf(location.hash);
   const wanted = [...jobStates, 'repeating' as const].find((each) => each === given);
   // Chosen once, so that the list does not change under the pointer.
@@ -146,14 +122,14 @@ function JobsPanel({ queue, state: given, summary, version, act, isBusy }: Panel
     <section class="panel">
       <Search queue={queue} id={id} />
       <Tabs queue={queue} state={state}>
-        {summary && act && listed && listed !== 'active' && (
-          <Clear queue={queue} state={listed} jobs={summary[listed]} act={isBusy ? undefined : act} />
+        {summary && mayChange && listed && listed !== 'active' && (
+          <Clear queue={queue} state={listed} jobs={summary[listed]} />
         )}
       </Tabs>
       {(id ?? state) === undefined && <p class="quiet">{problem ?? 'Loading …'}</p>}
-      {id !== undefined && <JobById key={`job ${id}`} queue={queue} id={id} version={version} act={act} />}
+      {id !== undefined && <JobById key={`job ${id}`} queue={queue} id={id} mayChange={mayChange} />}
       {state === 'repeating' && <Repeating queue={queue} />}
-      {listed && <Jobs key={listed} queue={queue} state={listed} version={version} act={act} />}
+      {listed && <Jobs key={listed} queue={queue} state={listed} mayChange={mayChange} />}
     </section>
   );
 }
@@ -200,50 +176,22 @@ interface ClearProps {
   readonly queue: Queue;
   readonly state: ClearState;
   readonly jobs: number;
-  /** Undefined while another action runs. */
-  readonly act: Act | undefined;
 }
 
-function Clear({ queue, state, jobs, act }: ClearProps): JSX.Element {
+function Clear({ queue, state, jobs }: ClearProps): JSX.Element {
   const noun = state === 'dead' ? 'dead letter' : `${state} job`;
-  const question = `Delete all ${noun}s (now ${count(jobs)}) of ${showName(queue.keyspace, queue.name)} for good?`;
+  const name = showName(queue.keyspace, queue.name);
+  const question = `Delete all ${noun}s (now ${count(jobs)}) of ${name} for good?`;
   const clear = async (): Promise<string> => `Deleted ${counted(await clearState(queue, state), noun)}.`;
   return (
-    <button
-      type="button"
+    <ActionButton
+      title={`Clear the ${noun}s of ${name}`}
+      question={question}
+      run={clear}
       class="destructive"
-      disabled={jobs === 0 || act === undefined}
-      onClick={() => confirm(question) && act?.('Clear', clear)}
+      disabled={jobs === 0}
     >
       Clear
-    </button>
+    </ActionButton>
   );
-}
-
-interface Outcome {
-  readonly kind: 'busy' | 'done' | 'failed';
-  readonly text: string;
-}
-
-/** Runs one action at a time, and keeps what the last one has said. `version` changes after each. */
-function useActions(
-  name: string,
-  onLateFailure: Props['onLateFailure'],
-): { readonly act: Act; readonly outcome: Outcome | undefined; readonly version: number } {
-  const [outcome, setOutcome] = useState<Outcome>();
-  const [version, setVersion] = useState(0);
-  const isShown = useRef(true);
-  useEffect(() => () => void (isShown.current = false), []);
-  const act: Act = (title, run) => {
-    if (outcome?.kind === 'busy') return;
-    setOutcome({ kind: 'busy', text: `${title} …` });
-    const onFailure = (error: unknown): void => {
-      if (isShown.current) setOutcome({ kind: 'failed', text: `“${title}” failed: ${messageOf(error)}` });
-      else onLateFailure(`“${title}” failed in the queue ${name}: ${messageOf(error)}`);
-    };
-    void run()
-      .then((text) => setOutcome({ kind: 'done', text: text ?? '' }), onFailure)
-      .finally(() => setVersion((before) => before + 1));
-  };
-  return { act, outcome, version };
 }

@@ -8,42 +8,56 @@ export class RequestError extends Error {
   readonly code: string;
   /** The invalid field of the request, if any. */
   readonly field: string | undefined;
+  readonly mayHaveHappened: boolean;
 
-  constructor(status: number, code: string, message: string, field?: string) {
+  constructor(status: number, { code, message, field, mayHaveHappened = false }: ErrorBody) {
     super(message);
     this.status = status;
     this.code = code;
     this.field = field;
+    this.mayHaveHappened = mayHaveHappened;
   }
+}
+
+interface ErrorBody {
+  readonly code: string;
+  readonly message: string;
+  readonly field?: string;
+  readonly mayHaveHappened?: boolean;
+}
+
+/** Whether the error, or its cause, is from a write whose outcome is unknown. */
+export function mayHaveHappened(error: unknown): boolean {
+  return error instanceof RequestError ? error.mayHaveHappened : error instanceof Error && mayHaveHappened(error.cause);
 }
 
 /** On the window: the node has refused a request, so the sign-in or the rights may have changed. */
 export const DENIED_EVENT = 'denied';
 
-/** A read on a connection that has gone silent must end, or its view would never be updated again. */
-const READ_TIMEOUT_MS = 30_000;
+/** A request on a connection that has gone silent must end, or its view or its button would wait for ever. */
+const TIMEOUT_MS = 30_000;
 
 /** Like `fetch`, but rejects with a {@link RequestError} unless the status is 2xx. */
 export async function request(path: string, options: RequestInit = {}): Promise<Response> {
+  const isWrite = options.method !== undefined && options.method !== 'HEAD';
   let response: Response;
+  let text = '';
   try {
-    const isRead = options.method === undefined || options.method === 'HEAD';
-    const signal = isRead ? AbortSignal.timeout(READ_TIMEOUT_MS) : null;
-    response = await fetch(path, { cache: 'no-store', signal, ...options });
+    response = await fetch(path, { cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS), ...options });
+    // The answer to a write counts only once it is complete.
+    if (isWrite || !response.ok) text = await response.clone().text();
   } catch {
-    throw new RequestError(0, 'UNREACHABLE', `${location.host} does not answer`);
+    const message = `${location.host} does not answer`;
+    throw new RequestError(0, { code: 'UNREACHABLE', message, mayHaveHappened: isWrite });
   }
-  if (response.ok) return response;
-  if ((response.status === 401 || response.status === 403) && path !== '/auth/me')
-    dispatchEvent(new Event(DENIED_EVENT));
-  const text = await response.text();
-  try {
-    const { error } = JSON.parse(text);
-    throw new RequestError(response.status, String(error.code), String(error.message), error.field);
-  } catch (error) {
-    if (error instanceof RequestError) throw error;
-    throw new RequestError(response.status, 'UNKNOWN', text || response.statusText);
-  }
+  const { ok, status, headers } = response;
+  if (ok) return response;
+  if ((status === 401 || status === 403) && path !== '/auth/me') dispatchEvent(new Event(DENIED_EVENT));
+  const error: ErrorBody | undefined = text && headers.get('Content-Type')?.includes('json') && JSON.parse(text).error;
+  if (error?.code !== undefined) throw new RequestError(status, error);
+  // Such an answer comes from a proxy, or has no body.
+  const message = `${location.host} answers with the status ${status}`;
+  throw new RequestError(status, { code: 'UNKNOWN', message, mayHaveHappened: isWrite && status >= 500 });
 }
 
 export function messageOf(error: unknown): string {
@@ -65,8 +79,19 @@ export async function rowsOf(response: Response): Promise<readonly Row[]> {
 }
 
 /** Sends a request that changes the cluster. Other sites cannot set the custom header, which prevents CSRF. */
-export function send(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: object): Promise<Response> {
-  return request(path, { method, headers: { 'X-Kvorum-Dashboard': '1' }, body: body ? JSON.stringify(body) : null });
+export function send(
+  method: 'PUT' | 'POST' | 'DELETE',
+  path: string,
+  body?: object,
+  timeoutMs = TIMEOUT_MS,
+): Promise<Response> {
+  const headers = { 'X-Kvorum-Dashboard': '1' };
+  return request(path, {
+    method,
+    headers,
+    body: body ? JSON.stringify(body) : null,
+    signal: AbortSignal.timeout(timeoutMs),
+  });
 }
 
 /** Runs the operations if all comparisons hold, and says whether they did. */

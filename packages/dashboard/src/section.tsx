@@ -1,6 +1,7 @@
 /** A panel that reads its contents again and again. */
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { useActions } from './action.js';
 import type { Listed } from './recipes.js';
 import { messageOf } from './request.js';
 
@@ -36,7 +37,7 @@ export function Section<T>({ title, read, children }: SectionProps<T>): JSX.Elem
 
 /**
  * The last result of `read`, which gets the one before, and why it is not up to date.
- * @param version reads again at once when this changes
+ * @param version reads again at once when this changes, as it does after each action
  */
 export function usePolled<T>(
   read: (known: T | undefined, signal: AbortSignal) => Promise<T>,
@@ -45,6 +46,9 @@ export function usePolled<T>(
 ): [result: T | undefined, problem: string | undefined] {
   const [result, setResult] = useState<T>();
   const [problem, setProblem] = useState<string>();
+  const latest = useRef(read);
+  latest.current = read;
+  const actions = useActions();
   useEffect(() => {
     const stop = new AbortController();
     const { signal } = stop;
@@ -53,7 +57,7 @@ export function usePolled<T>(
     const readOnce = async (): Promise<number> => {
       const startMs = performance.now();
       try {
-        known = await read(known, signal);
+        known = await latest.current(known, signal);
         signal.throwIfAborted();
         setResult(known);
         setProblem(undefined);
@@ -71,6 +75,6 @@ export function usePolled<T>(
     };
     void poll();
     return () => stop.abort();
-  }, [version]);
+  }, [version, actions]);
   return [result, problem];
 }

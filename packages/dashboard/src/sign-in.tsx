@@ -65,8 +65,8 @@ export function useSession(): Session {
       alert(`Signing out is not complete: ${error.message}`);
     });
     dropDrafts();
-    // A new page has nothing of this user in its memory or its address.
-    location.replace(location.pathname);
+    // A new page has nothing of this user in its memory or its address. The action must end first, or the browser asks.
+    setTimeout(() => location.replace(location.pathname));
   };
   return { ...state, signIn, signOut };
 }

@@ -33,8 +33,7 @@ export function followStream(path: string, options: StreamOptions): () => void {
     if (type === 'failure' || type === 'compacted') {
       dispatchEvent(new Event(DENIED_EVENT));
       const body = JSON.parse(data);
-      const { code, message } = body.error ?? body;
-      throw new RequestError(200, String(code), String(message));
+      throw new RequestError(200, body.error ?? body);
     }
     lastId = fields.get('id') ?? lastId;
     onEvent(type, data);

@@ -1,10 +1,12 @@
 /** The Users page, on which root manages users, roles and named tokens. */
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
+import { ActionButton } from './action.js';
 import { Field, Form, type Values } from './form.js';
 import { count } from './format.js';
 import { abilities, type Ability, type Grant, showKeysOf, useMe } from './me.js';
-import { messageOf, requestJson, send } from './request.js';
+import { requestJson, send } from './request.js';
+import { usePolled } from './section.js';
 
 /** Of each list. A filter finds the others. */
 const ROWS_MAX = 50;
@@ -32,45 +34,34 @@ interface Role {
 
 interface Props {
   readonly rights: Rights;
-  /** Sends a change below `/auth/`, then reads everything again. Without a body, it deletes. */
-  readonly change: (path: string, body?: object) => Promise<Response>;
-  /** The same for a button: it asks first, and reports a failure. */
-  readonly remove: (question: string, path: string, body?: object) => void;
 }
 
-export function Users({ onFailure }: { readonly onFailure: (text: string) => void }): JSX.Element {
+/** Sends a change below `/auth/`. Without a body, it deletes. */
+async function change(path: string, body?: object): Promise<void> {
+  await send(body === undefined ? 'DELETE' : 'POST', `/auth/${path}`, body);
+}
+
+async function readRights(): Promise<Rights> {
+  const read = (name: keyof Rights): Promise<Rights> => requestJson(`/auth/${name}`);
+  const [{ users }, { roles }, { tokens }] = await Promise.all([read('users'), read('roles'), read('tokens')]);
+  return { users, roles, tokens };
+}
+
+export function Users(): JSX.Element {
   const { enabled } = useMe();
-  const [rights, setRights] = useState<Rights>();
-  const load = async (): Promise<void> => {
-    try {
-      const read = (name: keyof Rights): Promise<Rights> => requestJson(`/auth/${name}`);
-      const [{ users }, { roles }, { tokens }] = await Promise.all([read('users'), read('roles'), read('tokens')]);
-      setRights({ users, roles, tokens });
-    } catch (error) {
-      onFailure(`Reading users and roles failed: ${messageOf(error)}`);
-    }
-  };
-  useEffect(() => void load(), []);
-  if (rights === undefined) return <p>Loading …</p>;
-  const change: Props['change'] = async (path, body) => {
-    const response = await send(body === undefined ? 'DELETE' : 'POST', `/auth/${path}`, body);
-    await load();
-    return response;
-  };
-  const remove: Props['remove'] = (question, path, body) => {
-    if (confirm(`${question}?`))
-      change(path, body).catch((error) => onFailure(`“${question}” failed: ${messageOf(error)}`));
-  };
+  const [rights, problem] = usePolled(readRights);
+  if (rights === undefined) return <p>{problem ?? 'Loading …'}</p>;
   return (
     <div class="rights">
+      {problem && <p class="danger">{problem}</p>}
       {!enabled && (
         <p class="panel degraded">
           Rights are off: everybody may do everything. To turn them on: <code>kvorum auth enable</code>
         </p>
       )}
-      <UserList {...{ rights, change, remove }} />
-      <RoleList {...{ rights, change, remove }} />
-      <TokenList {...{ rights, change, remove }} />
+      <UserList rights={rights} />
+      <RoleList rights={rights} />
+      <TokenList rights={rights} />
       <datalist id="roles">
         {rights.roles.map(({ name }) => (
           <option key={name} value={name} />
@@ -80,7 +71,7 @@ export function Users({ onFailure }: { readonly onFailure: (text: string) => voi
   );
 }
 
-function UserList({ rights, change, remove }: Props): JSX.Element {
+function UserList({ rights }: Props): JSX.Element {
   const add = ({ role, ...user }: Values) => change('users', { ...user, roles: role === undefined ? [] : [role] });
   const row = ({ name, roles, hasPassword }: Rights['users'][number]): JSX.Element => {
     const path = `users/${encodeURIComponent(name)}`;
@@ -90,7 +81,9 @@ function UserList({ rights, change, remove }: Props): JSX.Element {
           <Removable
             key={role}
             text={`role ${role}`}
-            onClick={() => remove(`Take ${role} from ${name}`, `${path}/revoke`, { role })}
+            title={`Take ${role} from ${name}`}
+            path={`${path}/revoke`}
+            body={{ role }}
           />
         ))}
         <Form action="Give role" run={(values) => change(`${path}/grant`, values)}>
@@ -99,13 +92,9 @@ function UserList({ rights, change, remove }: Props): JSX.Element {
         <Form action="Set password" run={(values) => change(`${path}/password`, values)}>
           <Field label="New password" name="password" type="password" autocomplete="new-password" required />
         </Form>
-        <button
-          type="button"
-          class="destructive"
-          onClick={() => remove(`Delete the user ${name} and their tokens`, path)}
-        >
+        <Remove title={`Delete the user ${name} and their tokens`} path={path}>
           Delete user
-        </button>
+        </Remove>
       </Row>
     );
   };
@@ -120,7 +109,7 @@ function UserList({ rights, change, remove }: Props): JSX.Element {
   );
 }
 
-function RoleList({ rights, change, remove }: Props): JSX.Element {
+function RoleList({ rights }: Props): JSX.Element {
   const row = ({ name, ...role }: Role): JSX.Element => {
     if (name === 'root')
       return (
@@ -148,14 +137,16 @@ function RoleList({ rights, change, remove }: Props): JSX.Element {
           <Removable
             key={text}
             text={text}
-            onClick={() => remove(`Take “${text}” from ${name}`, `${path}/revoke`, right)}
+            title={`Take “${text}” from ${name}`}
+            path={`${path}/revoke`}
+            body={right}
           />
         ))}
         <GrantForm run={(right) => change(`${path}/grant`, right)} />
         {name !== 'anonymous' && (
-          <button type="button" class="destructive" onClick={() => remove(`Delete the role ${name}`, path)}>
+          <Remove title={`Delete the role ${name}`} path={path}>
             Delete role
-          </button>
+          </Remove>
         )}
       </Row>
     );
@@ -169,7 +160,7 @@ function RoleList({ rights, change, remove }: Props): JSX.Element {
   );
 }
 
-function GrantForm({ run }: { readonly run: (right: object) => Promise<unknown> }): JSX.Element {
+function GrantForm({ run }: { readonly run: (right: object) => Promise<void> }): JSX.Element {
   const [right, setRight] = useState('read');
   const [keys, setKeys] = useState('prefix');
   const isAbility = abilities.some((ability) => ability === right);
@@ -192,20 +183,20 @@ function GrantForm({ run }: { readonly run: (right: object) => Promise<unknown> 
   );
 }
 
-function TokenList({ rights, change, remove }: Props): JSX.Element {
+function TokenList({ rights }: Props): JSX.Element {
   const [created, setCreated] = useState<{ readonly name: string; readonly token: string }>();
   const row = ({ name, user, createdAt, expiresAt }: Rights['tokens'][number]): JSX.Element => {
     const path = `tokens/${encodeURIComponent(name)}?user=${encodeURIComponent(user)}`;
     const end = expiresAt === undefined ? '' : `, valid until ${new Date(expiresAt).toLocaleString()}`;
     const text = `${name} of ${user}, created ${new Date(createdAt).toLocaleString()}${end}`;
-    return <Removable key={path} text={text} onClick={() => remove(`Revoke the token ${name} of ${user}`, path)} />;
+    return <Removable key={path} text={text} title={`Revoke the token ${name} of ${user}`} path={path} />;
   };
   return (
     <List title="Tokens" items={rights.tokens} row={row}>
       <Form
         action="Create token"
         run={async ({ ttl, ...values }) =>
-          setCreated(await (await change('tokens', ttl ? { ...values, ttl } : values)).json())
+          setCreated(await (await send('POST', '/auth/tokens', ttl ? { ...values, ttl } : values)).json())
         }
       >
         <Field label="Name" name="name" required />
@@ -271,13 +262,30 @@ function Row({
   );
 }
 
-function Removable({ text, onClick }: { readonly text: string; readonly onClick: () => void }): JSX.Element {
+interface RemoveProps {
+  readonly title: string;
+  readonly path: string;
+  readonly body?: object;
+}
+
+function Remove({
+  title,
+  path,
+  body,
+  ...button
+}: RemoveProps & { readonly children: string; readonly 'aria-label'?: string }): JSX.Element {
+  return (
+    <ActionButton class="destructive" title={title} question={`${title}?`} run={() => change(path, body)} {...button} />
+  );
+}
+
+function Removable({ text, ...remove }: RemoveProps & { readonly text: string }): JSX.Element {
   return (
     <p class="removable">
       <span>{text}</span>
-      <button type="button" class="destructive" aria-label={`Revoke ${text}`} onClick={onClick}>
+      <Remove aria-label={`Revoke ${text}`} {...remove}>
         Revoke
-      </button>
+      </Remove>
     </p>
   );
 }

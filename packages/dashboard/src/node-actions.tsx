@@ -2,9 +2,11 @@
 import { isSpare } from '@kvorum/server/internal/cluster/health/spares.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { RequestError, messageOf, send } from './request.js';
+import { act, ActionButton, useIsRunning } from './action.js';
+import { RequestError, send } from './request.js';
 import type { KeyspaceInfo, Node } from './cluster.js';
 import { useDialog } from './dialog.js';
+import { Problem } from './form.js';
 import { counted } from './format.js';
 import { StopAdvice, useStopAnswer } from './stop-answer.js';
 
@@ -17,7 +19,7 @@ export interface Runner {
   readonly actions: readonly ActionName[];
 }
 
-export interface Action {
+export interface NodeAction {
   readonly name: ActionName;
   /** Undefined for `add`. */
   readonly node: Node | undefined;
@@ -60,7 +62,7 @@ export function actionsFor(
 
 /** What an action does. Whether the cluster works without a node, only the nodes can say. */
 export function consequenceOf(
-  { name, node }: Action,
+  { name, node }: NodeAction,
   nodes: readonly Node[],
   { runner }: Runner,
   keyspaces: readonly KeyspaceInfo[] = [],
@@ -93,22 +95,22 @@ function replacementOf(node: Node | undefined, nodes: readonly Node[]): string {
 }
 
 /** The heading of the confirmation dialog. */
-export function questionOf(action: Action): string {
+export function questionOf(action: NodeAction): string {
   return `${titleOf(action)}?`;
 }
 
-function titleOf({ name, node }: Action): string {
+function titleOf({ name, node }: NodeAction): string {
   if (node === undefined) return labels[name];
   return name === 'transfer-leader' ? `Make node ${node.nodeId} the leader` : `${labels[name]} node ${node.nodeId}`;
 }
 
 interface ButtonProps {
-  readonly action: Action;
+  readonly action: NodeAction;
   readonly isPossible: boolean;
-  readonly onChoose: (action: Action) => void;
+  readonly onChoose: (action: NodeAction) => void;
 }
 
-export function ActionButton({ action, isPossible, onChoose }: ButtonProps): JSX.Element {
+export function NodeButton({ action, isPossible, onChoose }: ButtonProps): JSX.Element {
   const label = labels[action.name];
   const of = action.node === undefined ? '' : ` node ${action.node.nodeId}`;
   return (
@@ -135,43 +137,41 @@ function RemovalNote(): JSX.Element {
 }
 
 interface ConfirmProps {
-  readonly action: Action;
+  readonly action: NodeAction;
   readonly nodes: readonly Node[];
   readonly keyspaces: readonly KeyspaceInfo[];
   readonly runner: Runner;
   readonly onClose: () => void;
-  /** Called if the action fails after the dialog was closed. */
-  readonly onLateFailure: (text: string) => void;
 }
 
 /** The dialog outlives its button and its node, because an action can still fail after the node has stopped. */
-export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailure }: ConfirmProps): JSX.Element {
+export function Confirm({ action, nodes, keyspaces, runner, onClose }: ConfirmProps): JSX.Element {
   const dialog = useDialog();
   const [typed, setTyped] = useState('');
-  const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
+  const [problem, setProblem] = useState<string>();
+  const title = titleOf(action);
+  const isBusy = useIsRunning(title);
   const { name, node } = action;
   const now = nodes.find(({ nodeId }) => nodeId === node?.nodeId);
   const isPossible =
     node === undefined ? hasLeader(nodes) : now !== undefined && actionsFor(now, nodes, runner).includes(name);
   const stops = name === 'stop' || name === 'kill';
   const removes = name === 'remove' || name === 'retire';
-  const answer = useStopAnswer((stops || removes) && !state.isBusy ? node?.nodeId : undefined);
-  const isAdvised = isPossible && (stops || (removes && !state.isBusy));
+  const answer = useStopAnswer((stops || removes) && !isBusy ? node?.nodeId : undefined);
+  const isAdvised = isPossible && (stops || (removes && !isBusy));
   const nodeName = `node ${node?.nodeId}`;
   const isConfirmed = !stops || answer?.canStop === true || typed.trim().toLowerCase() === nodeName;
   // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
   const run = async (): Promise<void> => {
-    setState({ isBusy: true });
+    setProblem(undefined);
     try {
-      await send('PUT', `/cluster/${name}${node === undefined ? '' : `?node=${node.nodeId}`}`);
-      close();
+      await send('PUT', `/cluster/${name}${node === undefined ? '' : `?node=${node.nodeId}`}`, undefined, 600_000);
     } catch (error) {
       // No response is expected when the node that serves this page stops or kills itself.
-      if (error instanceof RequestError && error.status === 0 && stops) close();
-      else if (dialog.current?.open === true) setState({ isBusy: false, problem: messageOf(error) });
-      else onLateFailure(`“${titleOf(action)}” failed: ${messageOf(error)}`);
+      if (!(error instanceof RequestError && error.status === 0 && stops)) throw error;
     }
+    close();
   };
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="action-title">
@@ -179,11 +179,11 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
         method="dialog"
         onSubmit={(event) => {
           event.preventDefault();
-          void run();
+          void act({ title, run }, (text) => (setProblem(text), dialog.current?.open === true));
         }}
       >
         <h2 id="action-title">{questionOf(action)}</h2>
-        {isPossible || state.isBusy ? (
+        {isPossible || isBusy ? (
           <p>{consequenceOf({ name, node: now ?? node }, nodes, runner, keyspaces)}</p>
         ) : (
           <p>The cluster has changed. Close this dialog to see what you can do now.</p>
@@ -196,22 +196,19 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
           </label>
         )}
-        {state.isBusy && removes && <RemovalNote />}
-        {state.problem && (
-          <p class="danger" role="alert">
-            {state.problem}
-          </p>
-        )}
+        {isBusy && removes && <RemovalNote />}
+        {problem && <Problem text={problem} />}
         <div class="buttons">
           <button type="button" onClick={close}>
-            {isPossible && !state.isBusy ? 'Cancel' : 'Close'}
+            {isPossible && !isBusy ? 'Cancel' : 'Close'}
           </button>
-          <button
+          <ActionButton
+            title={title}
             class={destructive.includes(name) ? 'primary destructive' : 'primary'}
-            disabled={state.isBusy || !isPossible || !isConfirmed}
+            disabled={!isPossible || !isConfirmed}
           >
-            {state.isBusy ? 'Working …' : labels[name]}
-          </button>
+            {isBusy ? 'Working …' : labels[name]}
+          </ActionButton>
         </div>
       </form>
     </dialog>

@@ -1,7 +1,7 @@
 // What the dashboard says about an action before it is confirmed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { actionsFor, consequenceOf, questionOf } from '../../packages/dashboard/dist/actions.js';
+import { actionsFor, consequenceOf, questionOf } from '../../packages/dashboard/dist/node-actions.js';
 import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 
 test('on Kubernetes, the dialog says what happens to the pod', () => {

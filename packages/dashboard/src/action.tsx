@@ -1,0 +1,152 @@
+/**
+ * Every change that a user asks for runs through here: once, and with an outcome that is shown wherever the user is by
+ * then. The time limit is that of its requests.
+ */
+import type { ButtonHTMLAttributes, JSX } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { mayHaveHappened, messageOf } from './request.js';
+
+export interface Action {
+  /** What it does to what, such as `Retry job-7`. Two actions with the same title never run at once. */
+  readonly title: string;
+  /** The user must confirm this first. */
+  readonly question?: string | undefined;
+  /** Resolves with what to tell the user, if the page does not show the result by itself. Rejects if it did not work. */
+  readonly run: () => Promise<string | Done | undefined | void>;
+}
+
+export interface Done {
+  readonly text: string;
+  readonly undo: Action;
+}
+
+interface Outcome extends Partial<Done> {
+  readonly kind: 'done' | 'refused' | 'unknown';
+}
+
+/** The second click of a double click comes within this time. It may hit another button, if a row has moved. */
+const DOUBLE_CLICK_MS = 500;
+/** An outcome that needs no attention goes by itself. */
+const DONE_SHOWN_MS = 10_000;
+
+const running = new Set<string>();
+/** By the title of their action. */
+const outcomes = new Map<string, Outcome>();
+const listeners = new Set<() => void>();
+let ended = 0;
+let clickPause: ReturnType<typeof setTimeout> | undefined;
+
+/**
+ * Never rejects.
+ * @param showProblem shows a refusal or an unknown outcome in place, and says whether the user can see it there
+ */
+export async function act({ title, question, run }: Action, showProblem?: (text: string) => boolean): Promise<void> {
+  if (running.has(title) || (question !== undefined && !confirm(question))) return;
+  running.add(title);
+  for (const [earlier, outcome] of outcomes)
+    if (earlier === title || !needsAttention(outcome)) outcomes.delete(earlier);
+  pauseClicks();
+  try {
+    const done = await run();
+    if (done) show(title, { kind: 'done', ...(typeof done === 'string' ? { text: done } : done) });
+  } catch (error) {
+    const kind = mayHaveHappened(error) ? 'unknown' : 'refused';
+    const cause = messageOf(error).replace(/\.?$/, '.');
+    const unknown = `It is not known whether “${title}” has worked: ${cause} Check that before you try again.`;
+    if (!showProblem?.(kind === 'unknown' ? unknown : cause))
+      show(title, { kind, text: kind === 'unknown' ? unknown : `“${title}” failed: ${cause}` });
+  }
+  running.delete(title);
+  ended += 1;
+  notify();
+}
+
+/** Buttons of actions ignore the pointer for the rest of a double click. Call this when they move or appear. */
+export function pauseClicks(): void {
+  clearTimeout(clickPause);
+  clickPause = setTimeout(() => {
+    clickPause = undefined;
+    notify();
+  }, DOUBLE_CLICK_MS);
+  notify();
+}
+
+export function hasRunningActions(): boolean {
+  return running.size > 0;
+}
+
+/** Whether leaving the page would lose an outcome that the user needs. */
+export function hasOpenOutcomes(): boolean {
+  return [...outcomes.values()].some(needsAttention);
+}
+
+/** Renders the caller again whenever an action begins or ends. Returns how many have ended. */
+export function useActions(): number {
+  const [, setState] = useState({});
+  useLayoutEffect(() => {
+    const listener = (): void => setState({});
+    listeners.add(listener);
+    return () => void listeners.delete(listener);
+  }, []);
+  return ended;
+}
+
+export function useIsRunning(title: string): boolean {
+  useActions();
+  return running.has(title);
+}
+
+type ButtonProps = Omit<ButtonHTMLAttributes, 'title'> & Omit<Action, 'run'> & Partial<Pick<Action, 'run'>>;
+
+/** Without `run`, it submits its form, which then calls {@link act} with the same title. */
+export function ActionButton({ title, question, run, ...button }: ButtonProps): JSX.Element {
+  const isRunning = useIsRunning(title);
+  const onClick = (event: MouseEvent): void => {
+    // A click by the keyboard has no detail.
+    if (isRunning || (clickPause !== undefined && event.detail > 0)) event.preventDefault();
+    else if (run !== undefined) void act({ title, question, run });
+  };
+  // A button with `disabled` would lose the focus.
+  const state = { 'aria-busy': isRunning, 'aria-disabled': isRunning || clickPause !== undefined };
+  return <button type={run ? 'button' : 'submit'} {...button} {...state} onClick={onClick} />;
+}
+
+/** Stays at the edge of the screen, on every page. */
+export function Outcomes(): JSX.Element {
+  useActions();
+  return (
+    <div class="outcomes" aria-live="polite">
+      {[...outcomes].map(([title, { kind, text, undo }]) => (
+        <div key={title} class={`outcome ${kind}`} role={kind === 'done' ? 'status' : 'alert'}>
+          <p>{text}</p>
+          {undo && (
+            <ActionButton {...undo} run={() => undo.run().then((done) => (dismiss(title), done))}>
+              Undo
+            </ActionButton>
+          )}
+          <button type="button" onClick={() => dismiss(title)}>
+            Dismiss
+          </button>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+function needsAttention({ kind, undo }: Outcome): boolean {
+  return kind !== 'done' || undo !== undefined;
+}
+
+function show(title: string, outcome: Outcome): void {
+  outcomes.set(title, outcome);
+  if (!needsAttention(outcome)) setTimeout(() => outcomes.get(title) === outcome && dismiss(title), DONE_SHOWN_MS);
+}
+
+function dismiss(title: string): void {
+  outcomes.delete(title);
+  notify();
+}
+
+function notify(): void {
+  for (const listener of listeners) listener();
+}
