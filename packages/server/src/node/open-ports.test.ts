@@ -9,7 +9,8 @@ import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { checkFiles } from './check-files.js';
 import { type StartOptions, startServer } from './start.js';
 
-const TRUST = ', or set trustNetwork (KVORUM_TRUST_NETWORK=true) if only trusted machines can connect';
+const TRUST =
+  ', or set trustNetwork (for kvorum serve: KVORUM_TRUST_NETWORK=true) if only trusted machines can connect';
 const RIGHTS_OFF = 'rights are off, so any machine that reaches the client port could read and change everything.\n';
 const NO_ROOT = `${RIGHTS_OFF}Set rootPasswordFile to turn them on${TRUST}`;
 const TURNED_OFF = `${RIGHTS_OFF}Start with clientAddress 127.0.0.1:2379 and run kvorum auth enable${TRUST}`;

@@ -3,7 +3,8 @@ import { formatAddress, isLoopback } from './address.js';
 import type { ResolvedNodeOptions } from './node-options.js';
 import { OptionError } from './option-error.js';
 
-export const OR_TRUST = 'or set trustNetwork (KVORUM_TRUST_NETWORK=true) if only trusted machines can connect';
+export const OR_TRUST =
+  'or set trustNetwork (for kvorum serve: KVORUM_TRUST_NETWORK=true) if only trusted machines can connect';
 
 /** For a node that opens its peer port. Whoever gets in there has all data, whatever the rights. */
 export function refuseOpenPeerPort({ peerAddress, peerTlsCert, trustNetwork }: ResolvedNodeOptions): void {
