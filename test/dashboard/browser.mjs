@@ -1,4 +1,4 @@
-// Debian's Chromium, and a node or a demo for it to open. A test file calls `useNode` or `useDemo` once.
+// Debian's Chromium, and a node or a demo for it to open. A test file calls one of the `use…` functions once.
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -49,7 +49,7 @@ export function useDemo() {
   });
 }
 
-function useBrowser(start, stop) {
+export function useBrowser(start, stop) {
   before(async () => {
     if (skip) return;
     await start();
@@ -62,8 +62,13 @@ function useBrowser(start, stop) {
 }
 
 /** Opens an empty window. Any error in it fails the test. */
-export async function newPage(t, { width = 1280, colorScheme = 'light' } = {}) {
-  const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme, reducedMotion: 'reduce' });
+export async function newPage(t, { width = 1280, colorScheme = 'light', ...options } = {}) {
+  const context = await browser.newContext({
+    viewport: { width, height: 900 },
+    colorScheme,
+    reducedMotion: 'reduce',
+    ...options,
+  });
   const page = await context.newPage();
   const errors = [];
   page.on('pageerror', (error) => errors.push(error.message));

@@ -185,7 +185,7 @@ test('a user with one queue sees only that, and changes it only with the right t
   await press(page, 'Pause');
   await page
     .getByRole('alert')
-    .getByText(/^“Pause” failed: .*joe/)
+    .getByText(/^“Pause mail” failed: .*joe/)
     .waitFor();
   assert.deepEqual([await own.isPaused(), (await other.counts()).dead], [false, 1]);
 });

@@ -80,6 +80,11 @@ export function hasOpenOutcomes(): boolean {
   return [...outcomes.values()].some(needsAttention);
 }
 
+/** What one user was told or may undo is not for the next one. */
+export function dropOutcomes(): void {
+  outcomes.clear();
+}
+
 /** Renders the caller again whenever an action begins or ends. Returns how many have ended. */
 export function useActions(): number {
   const [, setState] = useState({});

@@ -10,6 +10,7 @@ interface FormProps {
   readonly action: string;
   /** That of its {@link Action}, if the button's text does not name the target. */
   readonly title?: string;
+  readonly question?: (values: Values) => Action['question'];
   /** Gets the fields that are not empty. */
   readonly run: (values: Values) => ReturnType<Action['run']>;
   readonly hasFocus?: boolean;
@@ -17,21 +18,37 @@ interface FormProps {
   readonly children: ComponentChildren;
 }
 
-export function Form({ action, title = action, run, hasFocus, isDestructive, children }: FormProps): JSX.Element {
+export function Form({
+  action,
+  title = action,
+  question,
+  run,
+  hasFocus,
+  isDestructive,
+  children,
+}: FormProps): JSX.Element {
   const element = useRef<HTMLFormElement>(null);
   const [problem, setProblem] = useState<string>();
   useEffect(() => {
     if (hasFocus) element.current?.querySelector('input')?.focus();
   }, []);
-  const submit = async (form: HTMLFormElement): ReturnType<Action['run']> => {
+  const submit = (form: HTMLFormElement): Promise<void> => {
     const values: Record<string, string> = {};
     new FormData(form).forEach((value, name) => {
       if (typeof value === 'string' && value !== '') values[name] = value;
     });
-    setProblem(undefined);
-    const done = await run(values);
-    for (const input of form.querySelectorAll('input')) input.value = input.defaultValue;
-    return done;
+    const runAndClear: Action['run'] = async () => {
+      setProblem(undefined);
+      const done = await run(values);
+      // What the user has typed in the meantime stays.
+      for (const input of form.querySelectorAll('input'))
+        if (input.type === 'file' || input.value === values[input.name]) input.value = input.defaultValue;
+      return done;
+    };
+    return act({ title, question: question?.(values), run: runAndClear }, (text) => {
+      setProblem(text);
+      return form.checkVisibility();
+    });
   };
   return (
     <form
@@ -40,8 +57,7 @@ export function Form({ action, title = action, run, hasFocus, isDestructive, chi
       method="post"
       onSubmit={(event) => {
         event.preventDefault();
-        const form = event.currentTarget;
-        void act({ title, run: () => submit(form) }, (text) => (setProblem(text), form.checkVisibility()));
+        void submit(event.currentTarget);
       }}
     >
       {children}

@@ -72,7 +72,8 @@ function placeOf(hash: string, me: Me): Route {
   const start =
     query === undefined && (startOf(me, 'default') ?? startOf(me, grantsFor(me, 'read')[0]?.keyspace ?? ''));
   return {
-    page: allowed.find((page) => page === name) ?? allowed[0],
+    // There, every user can change their password.
+    page: name === 'users' && me.user !== null ? name : (allowed.find((page) => page === name) ?? allowed[0]),
     keys: start || keys,
     keyspace: keyspaceOf(query),
     prefix: given.get('prefix') ?? undefined,
@@ -161,7 +162,7 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
         {status && <span class={`pill ${problem === undefined ? status : 'down'}`}>{status}</span>}
         {me.enabled && (
           <span class="account">
-            {me.user}{' '}
+            {me.user} {me.user !== null && !me.isRoot && <a href="#users">Password</a>}{' '}
             {(me.user !== null || session.hasEnded) && (
               <ActionButton title="Sign out" run={session.signOut}>
                 Sign out

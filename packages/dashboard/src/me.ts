@@ -69,7 +69,7 @@ export function showKeysOf(grant: Grant): string {
   return shown.join(' ') || 'all keys';
 }
 
-function boundsOfGrant(grant: Grant): Bounds {
+export function boundsOfGrant(grant: Omit<Grant, 'access'>): Bounds {
   const [key, prefix, from = '', to = ''] = (['key', 'prefix', 'from', 'to'] as const).map((part) => {
     const name = nameIn(grant, part);
     return name && binaryOf(name);
@@ -78,7 +78,10 @@ function boundsOfGrant(grant: Grant): Bounds {
   return prefix === undefined ? { start: from, end: to } : { start: prefix, end: endOf(prefix) };
 }
 
-function nameIn(grant: Grant, part: Part): { readonly key?: string; readonly keyBase64?: string } | undefined {
+function nameIn(
+  grant: Omit<Grant, 'access'>,
+  part: Part,
+): { readonly key?: string; readonly keyBase64?: string } | undefined {
   const [key, keyBase64] = [grant[part], grant[`${part}Base64`]];
   if (key !== undefined) return { key };
   return keyBase64 === undefined ? undefined : { keyBase64 };

@@ -10,8 +10,8 @@ export class RequestError extends Error {
   readonly field: string | undefined;
   readonly mayHaveHappened: boolean;
 
-  constructor(status: number, { code, message, field, mayHaveHappened = false }: ErrorBody) {
-    super(message);
+  constructor(status: number, { code, message, field, allowed, mayHaveHappened = false }: ErrorBody) {
+    super(allowed === undefined ? message : `${message}. Allowed: ${allowed}`);
     this.status = status;
     this.code = code;
     this.field = field;
@@ -23,6 +23,7 @@ interface ErrorBody {
   readonly code: string;
   readonly message: string;
   readonly field?: string;
+  readonly allowed?: string;
   readonly mayHaveHappened?: boolean;
 }
 

@@ -1,8 +1,9 @@
 /** Signing in and out. The node keeps the token in a cookie, which scripts cannot read. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { dropOutcomes } from './action.js';
 import { dropDrafts, hasDrafts } from './edited-key.js';
-import { Field, Form } from './form.js';
+import { Field, Form, type Values } from './form.js';
 import { type Me, nobody } from './me.js';
 import { DENIED_EVENT, messageOf, RequestError, requestJson, send } from './request.js';
 
@@ -15,7 +16,7 @@ export interface Session {
   /** The user was signed in, and did not sign out. */
   readonly hasEnded: boolean;
   readonly problem: string | undefined;
-  readonly signIn: (credentials: object) => Promise<void>;
+  readonly signIn: (credentials: Values) => Promise<void>;
   readonly signOut: () => Promise<void>;
 }
 
@@ -34,7 +35,10 @@ export function useSession(): Session {
       if (asked < last.answered) return;
       last.answered = asked;
       // Drafts wait for the same user to sign in again.
-      if (me?.user && last.user !== null && me.user !== last.user) dropDrafts();
+      if (me?.user && last.user !== null && me.user !== last.user) {
+        dropDrafts();
+        dropOutcomes();
+      }
       const hasEnded = me === undefined || (me.enabled && me.user === null && last.user !== null);
       last.user = me?.user ?? last.user;
       const next = { me: me ?? nobody, hasEnded, problem: undefined };
@@ -53,8 +57,8 @@ export function useSession(): Session {
     };
     setInterval(poll, POLL_MS);
   }, []);
-  const signIn = async (credentials: object): Promise<void> => {
-    await send('POST', '/auth/sign-in', { ...credentials, cookie: true });
+  const signIn = async (credentials: Values): Promise<void> => {
+    await send('POST', '/auth/sign-in', { ...credentials, token: credentials['token']?.trim(), cookie: true });
     await refresh();
   };
   const signOut = async (): Promise<void> => {

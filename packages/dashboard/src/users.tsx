@@ -1,17 +1,23 @@
-/** The Users page, on which root manages users, roles and named tokens. */
+/** The Users page, on which root manages users, roles and named tokens, and others change their password. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ActionButton } from './action.js';
 import { Field, Form, type Values } from './form.js';
-import { count } from './format.js';
-import { abilities, type Ability, type Grant, showKeysOf, useMe } from './me.js';
+import { count, dateAndTime } from './format.js';
+import { showKey } from './key.js';
+import { abilities, type Ability, boundsOfGrant, type Grant, showKeysOf, useMe } from './me.js';
+import { PasswordFields, PasswordForm, passwordIn } from './password.js';
 import { requestJson, send } from './request.js';
 import { usePolled } from './section.js';
 
 /** Of each list. A filter finds the others. */
 const ROWS_MAX = 50;
+/** In a question. */
+const NAMES_MAX = 10;
 
 interface Rights {
+  /** When the read began. */
+  readonly atMs: number;
   readonly users: readonly {
     readonly name: string;
     readonly roles: readonly string[];
@@ -42,12 +48,24 @@ async function change(path: string, body?: object): Promise<void> {
 }
 
 async function readRights(): Promise<Rights> {
+  const atMs = performance.now();
   const read = (name: keyof Rights): Promise<Rights> => requestJson(`/auth/${name}`);
   const [{ users }, { roles }, { tokens }] = await Promise.all([read('users'), read('roles'), read('tokens')]);
-  return { users, roles, tokens };
+  return { atMs, users, roles, tokens };
 }
 
 export function Users(): JSX.Element {
+  const { isRoot, user } = useMe();
+  if (isRoot) return <AllRights />;
+  return (
+    <section class="panel sign-in">
+      <h1>Change your password</h1>
+      <PasswordForm user={user ?? ''} />
+    </section>
+  );
+}
+
+function AllRights(): JSX.Element {
   const { enabled } = useMe();
   const [rights, problem] = usePolled(readRights);
   if (rights === undefined) return <p>{problem ?? 'Loading …'}</p>;
@@ -72,7 +90,8 @@ export function Users(): JSX.Element {
 }
 
 function UserList({ rights }: Props): JSX.Element {
-  const add = ({ role, ...user }: Values) => change('users', { ...user, roles: role === undefined ? [] : [role] });
+  const add = ({ name, role, ...values }: Values) =>
+    change('users', { name, password: passwordIn(values), roles: role === undefined ? [] : [role] });
   const row = ({ name, roles, hasPassword }: Rights['users'][number]): JSX.Element => {
     const path = `users/${encodeURIComponent(name)}`;
     return (
@@ -86,12 +105,10 @@ function UserList({ rights }: Props): JSX.Element {
             body={{ role }}
           />
         ))}
-        <Form action="Give role" run={(values) => change(`${path}/grant`, values)}>
+        <Form action="Give role" title={`Give ${name} a role`} run={(values) => change(`${path}/grant`, values)}>
           <Field label="Role" name="role" list="roles" required />
         </Form>
-        <Form action="Set password" run={(values) => change(`${path}/password`, values)}>
-          <Field label="New password" name="password" type="password" autocomplete="new-password" required />
-        </Form>
+        <PasswordForm user={name} />
         <Remove title={`Delete the user ${name} and their tokens`} path={path}>
           Delete user
         </Remove>
@@ -102,7 +119,7 @@ function UserList({ rights }: Props): JSX.Element {
     <List title="Users" items={rights.users} row={row}>
       <Form action="Add user" run={add}>
         <Field label="Name" name="name" required />
-        <Field label="Password" name="password" type="password" autocomplete="new-password" placeholder="none" />
+        <PasswordFields label="Password (optional)" />
         <Field label="Role" name="role" list="roles" placeholder="none" />
       </Form>
     </List>
@@ -142,9 +159,9 @@ function RoleList({ rights }: Props): JSX.Element {
             body={right}
           />
         ))}
-        <GrantForm run={(right) => change(`${path}/grant`, right)} />
+        <GrantForm role={{ name, ...role }} path={`${path}/grant`} />
         {name !== 'anonymous' && (
-          <Remove title={`Delete the role ${name}`} path={path}>
+          <Remove title={`Delete the role ${name}`} loss={lossOf(name, rights)} path={path}>
             Delete role
           </Remove>
         )}
@@ -160,14 +177,29 @@ function RoleList({ rights }: Props): JSX.Element {
   );
 }
 
-function GrantForm({ run }: { readonly run: (right: object) => Promise<void> }): JSX.Element {
+function lossOf(role: string, { users }: Rights): string {
+  const names = users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name);
+  const more = names.length > NAMES_MAX ? ` and ${count(names.length - NAMES_MAX)} more` : '';
+  return names.length === 0
+    ? 'No user has it.'
+    : `These users lose it: ${names.slice(0, NAMES_MAX).join(', ')}${more}.`;
+}
+
+function GrantForm({ role, path }: { readonly role: Role; readonly path: string }): JSX.Element {
   const [right, setRight] = useState('read');
   const [keys, setKeys] = useState('prefix');
   const isAbility = abilities.some((ability) => ability === right);
-  const grant = (values: Values) =>
-    run(isAbility ? { ability: right } : { access: right, ...(keys === 'all keys' ? { prefix: '' } : {}), ...values });
+  const grantOf = (values: Values) => ({ keyspace: 'default', ...(keys === 'all keys' && { prefix: '' }), ...values });
+  const idOf = (grant: Omit<Grant, 'access'>): string => JSON.stringify([grant.keyspace, boundsOfGrant(grant)]);
+  const question = (values: Values): string | undefined => {
+    const old = role.grants.find((grant) => idOf(grant) === idOf(grantOf(values)));
+    if (isAbility || old === undefined || old.access === right) return undefined;
+    const both = [old.access, right].includes('readwrite') ? '' : ' To give both, cancel, and choose readwrite.';
+    return `${role.name} has “${old.access}” on ${showKeysOf(old)}. Replace that with “${right}”?${both}`;
+  };
+  const run = (values: Values) => change(path, isAbility ? { ability: right } : { access: right, ...grantOf(values) });
   return (
-    <Form action="Grant" run={grant}>
+    <Form action="Grant" title={`Grant ${role.name} a right`} question={question} run={run}>
       <Choice label="Right" options={['read', 'write', 'readwrite', ...abilities]} value={right} onChange={setRight} />
       {!isAbility && (
         <>
@@ -184,28 +216,34 @@ function GrantForm({ run }: { readonly run: (right: object) => Promise<void> }):
 }
 
 function TokenList({ rights }: Props): JSX.Element {
-  const [created, setCreated] = useState<{ readonly name: string; readonly token: string }>();
+  const [created, setCreated] = useState<Readonly<Record<'name' | 'user' | 'token', string> & { atMs: number }>>();
+  const create = async (values: Values): Promise<string> => {
+    setCreated(undefined);
+    const answer = await (await send('POST', '/auth/tokens', values)).json();
+    setCreated({ ...answer, atMs: performance.now() });
+    return `Created the token ${answer.name} of ${answer.user}.`;
+  };
+  const isOffered =
+    created !== undefined &&
+    (rights.atMs < created.atMs ||
+      rights.tokens.some(({ name, user }) => name === created.name && user === created.user));
   const row = ({ name, user, createdAt, expiresAt }: Rights['tokens'][number]): JSX.Element => {
     const path = `tokens/${encodeURIComponent(name)}?user=${encodeURIComponent(user)}`;
-    const end = expiresAt === undefined ? '' : `, valid until ${new Date(expiresAt).toLocaleString()}`;
-    const text = `${name} of ${user}, created ${new Date(createdAt).toLocaleString()}${end}`;
+    const endMs = expiresAt === undefined ? undefined : Date.parse(expiresAt);
+    const end = endMs === undefined ? '' : `, ${endMs > Date.now() ? 'valid until' : 'expired'} ${dateAndTime(endMs)}`;
+    const text = `${name} of ${user}, created ${dateAndTime(Date.parse(createdAt))}${end}`;
     return <Removable key={path} text={text} title={`Revoke the token ${name} of ${user}`} path={path} />;
   };
   return (
     <List title="Tokens" items={rights.tokens} row={row}>
-      <Form
-        action="Create token"
-        run={async ({ ttl, ...values }) =>
-          setCreated(await (await send('POST', '/auth/tokens', ttl ? { ...values, ttl } : values)).json())
-        }
-      >
+      <Form action="Create token" run={create}>
         <Field label="Name" name="name" required />
         <Field label="User" name="user" required />
         <Field label="Time to live" name="ttl" placeholder="90d, or empty" />
       </Form>
-      {created && (
+      {isOffered && (
         <p class="conflict" role="status">
-          Copy the token {created.name} now. It is not shown again: <code>{created.token}</code>
+          Copy the token {created.name} of {created.user} now. It is not shown again: <code>{created.token}</code>
         </p>
       )}
     </List>
@@ -255,7 +293,7 @@ function Row({
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
-        <b>{name}</b> <span class="quiet">{note}</span>
+        <b>{showKey({ key: name })}</b> <span class="quiet">{note}</span>
       </summary>
       {isOpen && <div>{children}</div>}
     </details>
@@ -264,18 +302,27 @@ function Row({
 
 interface RemoveProps {
   readonly title: string;
+  /** What the question says besides. */
+  readonly loss?: string;
   readonly path: string;
   readonly body?: object;
 }
 
 function Remove({
   title,
+  loss = '',
   path,
   body,
   ...button
 }: RemoveProps & { readonly children: string; readonly 'aria-label'?: string }): JSX.Element {
   return (
-    <ActionButton class="destructive" title={title} question={`${title}?`} run={() => change(path, body)} {...button} />
+    <ActionButton
+      class="destructive"
+      title={title}
+      question={`${title}? ${loss}`.trim()}
+      run={() => change(path, body)}
+      {...button}
+    />
   );
 }
 

@@ -1,0 +1,195 @@
+// The Users page: its questions, its outcomes, and how it follows changes that others make.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
+import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
+
+useNode();
+
+async function signIn(page, user, password) {
+  await page.getByLabel('User', { exact: true }).fill(user);
+  await page.getByLabel('Password').fill(password);
+  await press(page, 'Sign in');
+}
+
+/** Opens the page as root. It accepts questions while `answers.yes` is true, and keeps them in `answers.asked`. */
+async function openUsers(t, looks) {
+  const rights = rightsOf(t, node.clientAddress);
+  await rights.enable();
+  const page = await open(t, { path: '#users', ...looks });
+  const answers = { yes: true, asked: [] };
+  page.on('dialog', (dialog) => {
+    answers.asked.push(dialog.message());
+    void (answers.yes ? dialog.accept() : dialog.dismiss());
+  });
+  await signIn(page, 'root', 'root-password');
+  const [users, roles, tokens] = ['Users', 'Roles', 'Tokens'].map((name) => page.getByRole('region', { name }));
+  await users.waitFor();
+  return { page, rights, answers, users, roles, tokens };
+}
+
+const statusWith = async (user, password) =>
+  (
+    await fetch(`http://${node.clientAddress}/auth/me`, {
+      headers: { authorization: `Basic ${btoa(`${user}:${password}`)}` },
+    })
+  ).status;
+
+test('a grant that replaces another asks first, and deleting a role names its users', { skip }, async (t) => {
+  const { page, rights, answers, roles } = await openUsers(t);
+  const old = [{ prefix: 'a/' }, { key: 'k' }, { from: 'm', to: 'p' }, { prefix: '' }];
+  await rights.addUser(
+    'shop',
+    old.map((keys) => ({ access: 'read', ...keys })),
+  );
+  await rights.post('users', { name: 'eve', roles: ['shop'] });
+  await roles.getByText('shop', { exact: true }).click();
+  await roles.getByText('read all keys in default', { exact: true }).waitFor();
+  await roles.getByLabel('Right').selectOption('write');
+  const grant = async (on, fields) => {
+    await roles.getByRole('combobox', { name: 'On', exact: true }).selectOption(on);
+    for (const [label, text] of Object.entries(fields))
+      await roles.getByRole('textbox', { name: label, exact: true }).fill(text);
+    await press(page, 'Grant');
+    return answers.asked.splice(0);
+  };
+  answers.yes = false;
+  for (const { on, shown, ...fields } of [
+    { on: 'prefix', Prefix: 'a/', shown: 'prefix a/' },
+    { on: 'key', Key: 'k', shown: 'key k' },
+    { on: 'range', From: 'm', Before: 'p', shown: 'from m to p' },
+    { on: 'range', From: 'a/', Before: 'a0', shown: 'prefix a/' },
+    { on: 'all keys', shown: 'all keys' },
+  ]) {
+    const question = `shop has “read” on ${shown}. Replace that with “write”? To give both, cancel, and choose readwrite.`;
+    assert.deepEqual(await grant(on, fields), [question]);
+  }
+  assert.deepEqual(await grant('prefix', { Prefix: 'b/' }), []);
+  await roles.getByText('write prefix b/ in default', { exact: true }).waitFor();
+  answers.yes = true;
+  await grant('prefix', { Prefix: 'a/' });
+  await roles.getByText('write prefix a/ in default', { exact: true }).waitFor();
+  assert.deepEqual(await roles.locator('.removable span').allTextContents(), [
+    'read all keys in default',
+    'write prefix a/ in default',
+    'write prefix b/ in default',
+    'read key k in default',
+    'read from m to p in default',
+  ]);
+  await press(page, 'Delete role');
+  assert.deepEqual(answers.asked, ['Delete the role shop? These users lose it: eve, shop.']);
+  await roles.locator('summary b').getByText('shop').waitFor({ state: 'detached' });
+});
+
+test('a password is typed twice and confirmed, and every user can change their own', { skip }, async (t) => {
+  const { page, rights, answers, users } = await openUsers(t, { width: 375 });
+  await rights.addUser('ann', [], 'first');
+  await users.locator('summary b').getByText('ann').click();
+  const setPassword = async (password, again) => {
+    await page.getByLabel('New password').fill(password);
+    await page.getByLabel('Repeat it').first().fill(again);
+    await press(page, 'Set password');
+  };
+  await setPassword('second', 'secnod');
+  await page.getByText('The two passwords differ. Type both again.').waitFor();
+  assert.equal(await statusWith('ann', 'first'), 200);
+  await setPassword('second', 'second');
+  await page.getByText('The password of ann is set.').waitFor();
+  assert.deepEqual(answers.asked, ['Replace the password of ann? This ends all their sign-ins.']);
+  await press(page, 'Sign out');
+  await page.getByRole('heading', { name: 'Sign in' }).waitFor();
+  await signIn(page, 'ann', 'second');
+  await page.getByRole('link', { name: 'Password' }).click();
+  await page.getByRole('heading', { name: 'Change your password' }).waitFor();
+  await checkLooks(page, 'password');
+  await setPassword('third', 'third');
+  await page.getByText('Your sign-in has ended.').waitFor();
+  await page.getByText('The password of ann is set.').waitFor();
+  assert.equal(await statusWith('ann', 'third'), 200);
+});
+
+test('the page recovers from a failed read, and says when it is not up to date', { skip }, async (t) => {
+  const { page, rights, users } = await openUsers(t);
+  await page.route('**/auth/roles', (route) => route.abort());
+  await page.getByText('This is not up to date').waitFor();
+  await page.reload();
+  await page.getByText('This is not up to date').waitFor();
+  await rights.post('users', { name: 'late' });
+  await page.unrouteAll();
+  await users.getByText('late', { exact: true }).waitFor();
+  assert.equal(await page.getByText('This is not up to date').count(), 0);
+});
+
+test('a token is offered only while it works, and can be pasted with spaces', { skip }, async (t) => {
+  const { page, rights, tokens } = await openUsers(t);
+  await rights.post('users', { name: 'bot' });
+  const create = async (name, user) => {
+    await tokens.getByLabel('Name').fill(name);
+    await tokens.getByLabel('User').fill(user);
+    await press(page, 'Create token');
+  };
+  await create('one', 'bot');
+  await tokens.getByText('Copy the token one of bot now').waitFor();
+  await rights.remove('tokens/one');
+  await tokens.locator('code').waitFor({ state: 'detached' });
+  await create('two', 'bot');
+  const token = await tokens.locator('code').textContent();
+  await create('not a name', 'bot');
+  await tokens.getByText(/^invalid token name\. Allowed: /).waitFor();
+  assert.equal(await tokens.locator('code').count(), 0);
+  await rights.post('tokens', { name: 'short', user: 'bot', ttl: '1s' });
+  await tokens.getByText(/^short of bot, created .*, expired /).waitFor();
+  await press(page, 'Sign out');
+  await press(page, 'Use a token');
+  await page.getByLabel('Token').fill(` ${token} `);
+  await press(page, 'Sign in');
+  await page.locator('.account').getByText('bot').waitFor();
+});
+
+test('a form runs once, and tells a lost answer from a refusal wherever the user is', { skip }, async (t) => {
+  const { page, roles } = await openUsers(t, { width: 375 });
+  const sent = [];
+  let arrive;
+  const held = () => new Promise((resolve) => (arrive = resolve));
+  await page.route('**/auth/roles', (route) => {
+    if (route.request().method() !== 'POST') return route.continue();
+    sent.push(route.request().postDataJSON().name);
+    return arrive(route);
+  });
+  const json = (mayHaveHappened) => ({
+    error: { code: 'UNAVAILABLE', message: 'there is no leader', mayHaveHappened },
+  });
+  const unknown = (why) => `It is not known whether “Add role” has worked: ${why}. Check that before you try again.`;
+  const silent = unknown(`${node.clientAddress} does not answer`);
+  const cases = [
+    ['lost', (route) => route.abort(), silent],
+    [
+      'proxy',
+      (route) => route.fulfill({ status: 504, body: '<html>' }),
+      unknown(`${node.clientAddress} answers with the status 504`),
+    ],
+    ['unsure', (route) => route.fulfill({ status: 503, json: json(true) }), unknown('there is no leader')],
+    ['refused', (route) => route.fulfill({ status: 503, json: json(false) }), '“Add role” failed: there is no leader.'],
+    ['hanging', () => page.clock.fastForward(30_000), silent],
+  ];
+  await page.clock.install();
+  for (const [name, answer, expected] of cases) {
+    await page.getByRole('link', { name: 'Users' }).click();
+    await roles.getByLabel('Name').fill(name);
+    const request = held();
+    await roles.getByRole('button', { name: 'Add role' }).dblclick();
+    await roles.getByLabel('Name').press('Enter');
+    const route = await request;
+    await page.getByRole('link', { name: 'Keyspaces' }).click();
+    await roles.waitFor({ state: 'detached' });
+    await answer(route);
+    assert.equal(await page.locator('.outcome p').textContent(), expected);
+    const { y, height } = await page.locator('.outcome').boundingBox();
+    assert.ok(y > 0 && y + height < 900, 'it is on the screen');
+    await press(page, 'Dismiss');
+  }
+  assert.deepEqual(
+    sent,
+    cases.map(([name]) => name),
+  );
+});
