@@ -20,7 +20,8 @@ const none = {};
 
 /**
  * A client of one cluster. All methods reject with a {@link ClientError} on failure. Its calls on a key take
- * effect in the order in which they are made.
+ * effect in the order in which they are made. A `get` between two open writes of its key reads like a transaction, so it
+ * can see a key that has just expired.
  */
 export class Client extends KvView {
   readonly #options: ResolvedClientOptions;

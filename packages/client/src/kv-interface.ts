@@ -40,7 +40,8 @@ export interface Kv extends Keys {
   leases(options?: CallOptions): Promise<readonly LeaseInfo[]>;
   /**
    * Acquires a cluster-wide lock, waiting in line if another program holds it. The lock is held until `release()`, or
-   * until this program dies or loses contact with the cluster.
+   * until this program dies or loses contact with the cluster. If this call or a release fails, the lock is free within
+   * its `ttl` once a node answers.
    * @example
    * const lock = await kv.lock('nightly-report', { wait: 0 });
    */

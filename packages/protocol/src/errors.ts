@@ -167,8 +167,8 @@ export const errorTable = {
    */
   HISTORY_CHANGED: { http: 409, grpc: 9, retryable: false },
   /**
-   * The limit for open sessions is reached, below feature level 4.
-   * @advice Share one client in each process, and close unused ones.
+   * No call gets this code: at the [limit](limits.md#requests), an idle session ends instead.
+   * @advice Nothing.
    */
   TOO_MANY_SESSIONS: { http: 429, grpc: 8, retryable: true },
   /**

@@ -26,7 +26,7 @@ export interface ClientErrorDetails {
 
 const brand = Symbol.for('kvorum.ClientError');
 
-/** The error that a failed call rejects with, after all retries. */
+/** The error that a failed call rejects with, after all retries. Beyond 100 timeouts a second, these have no stack. */
 export class ClientError extends Error {
   override readonly name = 'ClientError';
   /** What went wrong. Codes never change; messages can. */

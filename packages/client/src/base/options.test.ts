@@ -158,18 +158,20 @@ test('the target or the tls option turns TLS on, and they must not disagree', ()
   }
 });
 
-test('docs/client.md has the options, defaults and ranges of the code', () => {
-  const page = readFileSync(new URL('../../../../docs/client.md', import.meta.url), 'utf8');
-  const rows = [...page.matchAll(/^\| `(\w+)` \| (\S*?) ?\| (?:(\d+) – (\d+))? ?\|/gm)];
+test('the reference has the options, defaults and ranges of the code', () => {
+  const page = readFileSync(new URL('../../../../docs/reference/client.md', import.meta.url), 'utf8');
+  const section = page.split('\n## ').find((text) => text.startsWith('ClientOptions\n')) ?? '';
+  const rows = [...section.replace(/(?<=\d),(?=\d)/g, '').matchAll(/^\| `(\w+)\?: (.*)/gm)];
   const { extendsAttempts: _, ...defaults } = resolveClientOptions({});
-  const documented = rows.map(([, name = '', otherwise = '']) => [name, otherwise.replaceAll('`', '')]);
+  const documented = rows.map(([, name = '', text = '']) => [name, /Default (?:`')?(\w+)/.exec(text)?.[1] ?? '']);
   const inCode = Object.entries(defaults).map(([name, value]) => [
     name,
     JSON.stringify(value ?? '').replaceAll('"', ''),
   ]);
   assert.deepEqual(Object.fromEntries(documented), Object.fromEntries(inCode));
-  for (const [, name = '', , min, max] of rows) {
-    if (min === undefined) continue;
+  for (const [, name = '', text = ''] of rows) {
+    if (!text.startsWith('number')) continue;
+    const [, min, max] = /From (\d+) to (\d+)\./.exec(text) ?? assert.fail(`${name} has no range`);
     for (const value of [Number(min) - 1, Number(max) + 1]) {
       assert.equal(
         fieldOf(() => resolveClientOptions({ [name]: value })),

@@ -8,12 +8,15 @@ import { checkTls, type TlsOption } from './tls.js';
 export interface ClientOptions {
   /**
    * Whether writes carry a session and a sequence number, so that a retried write is applied only once. Without a
-   * session, a write is retried only if the first attempt was certainly not applied. Default true.
+   * session, a write is retried only if the first attempt was certainly not applied, and calls have no order. Default true.
+   *
+   * Nodes forget a session after an hour of silence, as when its process is frozen. If the connection has broken
+   * unnoticed, too, the next write can fail with SESSION_EXPIRED.
    */
   readonly session?: boolean | undefined;
   /**
    * Whether to refuse a value whose content JSON would lose, such as a Set, an Error or NaN. Default true. With false, it
-   * is stored, and the process gets one warning for each kind of loss.
+   * is stored, and the process gets the warning `KVORUM_JSON_LOSS` once for each kind of loss.
    */
   readonly strictJson?: boolean | undefined;
   /**
@@ -21,37 +24,44 @@ export interface ClientOptions {
    * parent do. Default true.
    */
   readonly spans?: boolean | undefined;
-  /** The timeout of a call, including retries, unless the call sets its own. Default 10,000. */
+  /**
+   * The timeout of a call, including retries, unless the call sets its own. In `list`, `update` and calls for many keys, it
+   * applies to each step. From 1 to 3,600,000. Default 10,000.
+   */
   readonly timeoutMs?: number | string | undefined;
   /**
-   * A fixed timeout for one attempt of a call that can be retried. By default an attempt has 3,000, and more if the line
-   * or the server is slow but works.
+   * A fixed timeout for one attempt of a call that can be retried. From 1 to 60,000. Default 3,000, and more if the line
+   * or the server is slow but works, because a retry would add to its load.
    */
   readonly attemptTimeoutMs?: number | string | undefined;
   /** Reads prefer followers in this zone, then a leader in it, then other followers. */
   readonly zone?: string | undefined;
-  /** How long {@link connect} waits for the first server. Default 5,000. */
+  /** How long {@link connect} waits for the first server. From 1 to 3,600,000. Default 5,000. */
   readonly connectTimeoutMs?: number | string | undefined;
-  /** The timeout for connecting to a server, after the DNS lookup of its name. The TLS handshake gets an additional 5,000. Default 1,000. */
+  /**
+   * The timeout for connecting to a server, after the DNS lookup of its name. The TLS handshake gets an additional 5,000.
+   * From 1 to 60,000. Default 1,000.
+   */
   readonly dialTimeoutMs?: number | string | undefined;
   /**
-   * How often to ping a server while calls wait for it. A NAT or load balancer can forget a connection, so one that was
-   * silent for twice this time is pinged before it is used. Default 5,000.
+   * How often to ping a server while calls wait for it, and how long to wait for the answer. A NAT or load balancer can
+   * forget a connection, so one that was silent for twice this time is pinged before it is used. From 1,000 to 3,600,000.
+   * Default 5,000.
    */
   readonly keepaliveMs?: number | string | undefined;
-  /** The maximum number of calls in one batch. 1 turns batching off. Default 256. */
+  /** The maximum number of calls in one batch. 1 turns batching off. From 1 to 1,000. Default 256. */
   readonly maxBatchOperations?: number | undefined;
   /**
    * The maximum number of batches of each kind in flight to one server, and in a sharded keyspace for one shard.
-   * Further calls wait and go into the next batch. Default 4.
+   * Further calls wait and go into the next batch. From 1 to 1,000. Default 4.
    */
   readonly maxBatchesInFlight?: number | undefined;
   /**
    * Connections for calls. Watches open one more for each hundred, and the calls of several keyspaces up to 8
-   * more if they fill these. Default 1.
+   * more if they fill these. From 1 to 16. Default 1.
    */
   readonly connectionsPerServer?: number | undefined;
-  /** How often to refresh the list of servers. A failure also triggers a refresh. Default 5,000. */
+  /** How often to refresh the list of servers. A failure also triggers a refresh. From 100 to 3,600,000. Default 5,000. */
   readonly refreshMs?: number | string | undefined;
   /** The keyspace of the client's own calls; `keyspace()` gives others. Default `'default'`. */
   readonly keyspace?: string | undefined;

@@ -167,6 +167,7 @@ export class KeyCalls {
   /**
    * Lets a key expire after `ttl` from now, or with `'never'` removes its time to live. The key keeps its value and gets
    * a new version, which watches see. No error if it does not exist. Rejects with KEY_HAS_LEASE if it has a lease.
+   * It needs as much space as a `set`.
    * @example
    * const { existed } = await kv.expire('session/ann', '30m');
    */

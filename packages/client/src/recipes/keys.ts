@@ -75,8 +75,9 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
   deletePrefix(prefix: Bytes, options?: CallOptions): Promise<DeletePrefixResult>;
   /**
    * Watches a key, a prefix, a range or all keys. Delivers each change exactly once and in order, even if servers fail.
-   * Starts at once. Throws INVALID_ARGUMENT or KEY_TOO_LARGE for wrong options; other errors reject when reading, see
-   * {@link Watch}.
+   * Without `fromRevision` or `cursor`, it can miss changes until {@link Watch.started} resolves. This client's writes to
+   * its keys wait for that, but for at most a second, or a quarter of their time limit. Throws INVALID_ARGUMENT or
+   * KEY_TOO_LARGE for wrong options; other errors reject when reading, see {@link Watch}.
    */
   watch(options?: WatchOptions): Watch;
   /** The same calls with JSON values. */

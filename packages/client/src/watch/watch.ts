@@ -63,10 +63,11 @@ export interface WatchDeps<Value> {
 type Output = ResumeOutput<WatchEvent, ClientError>;
 
 /**
- * Delivers each change exactly once, in revision order, to one reader. Starts at once and reads at most one batch
- * ahead. If a server fails, the watch resumes on another. Reading fails with COMPACTED and `compactRevision` if the
- * next changes were compacted, with HISTORY_CHANGED if the cluster was restored, recovered or emptied, and with
- * CANCELLED if the signal aborts or the client closes. Breaking out of the loop ends the watch.
+ * Delivers each change exactly once, in revision order, to one reader. It connects without waiting for that reader, and
+ * has begun when {@link Watch.started} resolves. It reads at most one batch ahead. If a server fails, the watch resumes
+ * on another. Reading fails with COMPACTED and `compactRevision` if the next changes were compacted, with HISTORY_CHANGED
+ * if the cluster was restored, recovered or emptied, and with CANCELLED if the signal aborts or the client closes.
+ * Breaking out of the loop ends the watch.
  * @example
  * for await (const { revision, events } of kv.watch({ prefix: 'jobs/' })) {
  *   for (const { type, key } of events) console.log(revision, type, key);

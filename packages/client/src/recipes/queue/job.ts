@@ -130,7 +130,8 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Returns the job to the queue after a delay. It keeps its id and its place, and its attempts start again. A replaced job
+   * Returns the job to the queue after a delay. Later jobs pass it meanwhile, unless they are of its group. Then
+   * it has its old place again. It keeps its id, and its attempts start again. A replaced job
    * is deleted instead, as in `retry`.
    */
   async postpone(delay: Duration, options: CallOptions = {}): Promise<void> {

@@ -36,9 +36,16 @@ export interface AddOptions extends JobOptions, CallOptions {
 /** The options of `add`. */
 export interface AddOneOptions extends AddOptions {
   /**
-   * Replaces the waiting, delayed or dead job with this `id`. If a worker holds that job, it stays, and the new one gets a
-   * generated id. Later calls replace that second job. The first is only tried again if the second was deleted before it
-   * was done. With a `delay`, only the last of many calls runs.
+   * Replaces the waiting, delayed or dead job with this `id`. With a `delay`, only the last of many calls runs.
+   *
+   * If a worker holds the job, it goes on, and `add` returns the generated id of a second job, which may run beside it.
+   * Later calls replace the second job, also after the first has ended.
+   *
+   * If the first job fails or is given back, the second takes its place: `get` and `result` answer for it, and an `add`
+   * with this id is a duplicate. The first is tried again only if you have removed the second, or if its value is near the
+   * size limit. If the first job succeeds, `get` finds nothing, although the second may have yet to start.
+   *
+   * Wait for results with your own id: if several replacements fail in a row, older generated ids get no result.
    */
   readonly replace?: boolean | undefined;
 }

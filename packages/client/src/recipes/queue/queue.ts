@@ -95,6 +95,7 @@ export class Queue<T = unknown, Result = unknown> {
   /**
    * Adds a job. Its value is stored as JSON. Resolves with the job's id. Calls that are not awaited keep their order, except
    * that those with `timeoutMs` and those without can overtake each other, as can those with a `group` and those without.
+   * They have no order with `addTo`.
    */
   add(value: T, options?: AddOneOptions): Promise<string>;
   async add(value: T, options: AddOneOptions = {}, third?: unknown): Promise<string> {
@@ -148,6 +149,8 @@ export class Queue<T = unknown, Result = unknown> {
    * unless `overlap` skips it. Missed ticks become one job. The same schedule keeps its next tick, so call this at every
    * start. That also pulls back a tick that a wrong clock has moved far into the future, with the process warning
    * `KVORUM_TICK_PULLED_BACK`. The worker whose clock is furthest ahead decides when a tick is due.
+   *
+   * With `overlap: 'skip'`, give `work` a `timeLimit`, or one job that hangs stops the schedule.
    * @example
    * await reports.repeat('nightly', { days: 1 }, { cron: '30 2 * * *', timeZone: 'Europe/Berlin', overlap: 'skip' });
    */
@@ -199,7 +202,10 @@ export class Queue<T = unknown, Result = unknown> {
   /**
    * Resolves with what the job returned to a worker with the option `keep`. Waits while the job exists, also during an
    * outage; only `signal` and `timeoutMs` limit that. Rejects with JOB_FAILED for a dead letter, and with JOB_NOT_FOUND if
-   * there is neither a job nor a result.
+   * there is neither a job nor a result. Adding an id again deletes its earlier result, except in a transaction that is
+   * at its limits.
+   *
+   * Each waiting call takes one watch. Thousands can wait, but tens of thousands that begin together overload the process.
    * @example
    * const url = await uploads.result(await uploads.add({ file: 'cat.png' }), { timeoutMs: '1m' });
    */
@@ -251,7 +257,10 @@ export class Queue<T = unknown, Result = unknown> {
     return this.#call(options, countJobs);
   }
 
-  /** The age of the oldest waiting job of any priority, from when it first became due. 0 if none is waiting. */
+  /**
+   * The age of the oldest waiting job of any priority, from when it first became due. 0 if none is waiting. With more than
+   * 250 groups, it can miss jobs that wait behind the first of their group.
+   */
   oldestWaitingMs(options: CallOptions = {}): Promise<number> {
     return this.#call(options, oldestWaitingMs);
   }
@@ -283,7 +292,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Deletes all jobs in a state, and resolves with their number. Jobs that a worker holds or that are added meanwhile stay,
-   * and so do schedules. Not atomic.
+   * and so do schedules. Not atomic. It also works on a full node.
    */
   async clear(state: ClearState, options: CallOptions = {}): Promise<number> {
     checkClearState(state);

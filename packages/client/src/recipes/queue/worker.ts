@@ -66,7 +66,8 @@ export interface WorkOptions {
   readonly timeLimit?: Duration | undefined;
   /**
    * Limits the attempts of all workers of this queue that have a rate with the same `per`. Jobs beyond it stay in the
-   * queue, and keep their attempts.
+   * queue, and keep their attempts. Jobs that fail or are postponed count, too. After a crash, an outage or a race of many
+   * workers, the current window can allow fewer.
    */
   readonly rate?: WorkRate | undefined;
   /** How long to store what `run` returns, as JSON of up to 1 MiB, for the queue's `result`. Default: not at all. */

@@ -1,9 +1,10 @@
 /**
  * etcd's service Watch: translates between its messages and a {@link WatchStream}.
  *
- * With `progress_notify`, progress comes every 10 s. Without a leader, a stream with `hasleader` ends after 5 s, and a
- * new one is refused after three election timeouts. Others wait, and a new watch on them may start only when there is a
- * leader again. A node that is removed, or paused by a full disk, ends all streams.
+ * With `progress_notify`, progress comes every 10 s. Without a leader, a stream with `hasleader` ends after 5 s, or
+ * three election timeouts if that is longer. A new one is refused after three election timeouts. Others wait, and a new
+ * watch on them may start only when there is a leader again. A node that is removed, or paused by a full disk, ends all
+ * streams.
  *
  * A revoked right or credential ends the whole stream with the code Unavailable, and the text `permission denied` or
  * `invalid auth token`. Go's client then signs in again, resumes the watches that are still allowed, and reports an

@@ -2,6 +2,8 @@
  * Tells a Redis client that it has the wrong server. One reply is not enough: ioredis, node-redis and redis-py begin
  * with commands whose errors they ignore, and would report only a closed connection. So each command gets the error,
  * for a moment.
+ *
+ * kvorum does not speak Redis's protocol on purpose: without Lua, some locks and rate limiters would fail with no error.
  */
 import { Buffer } from 'node:buffer';
 import type { Duplex } from 'node:stream';
