@@ -50,7 +50,7 @@ test('every example in docs/http-api.md returns what it shows', async (t) => {
     t.skip('curl is not installed');
     return;
   }
-  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', demoRoutes: true });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   const all = examples();
