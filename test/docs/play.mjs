@@ -23,11 +23,7 @@ const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.long.test.mjs runs it'],
   [/^README: etcdctl /, 1, 'snippets.long.test.mjs runs it'],
   [/^README: (npm run pack|npm install|npx kvorum demo$)/, 3, 'scripts/pack-test.mjs runs them'],
-  [
-    /^(README|testing): npm (test|run test:all|run check|run sim|run leak-test)/,
-    9,
-    'they run the tests, as .ci/run does',
-  ],
+  [/^README: npm test/, 1, 'it runs the tests, as .ci/run does'],
   [/^kubernetes: (kind|minikube) /, 7, 'kind and minikube need images from the internet'],
   [/^kubernetes: docker save /, 1, "--platform needs Docker's API 1.48, and the engine of Debian 12 has 1.41"],
 ];
