@@ -2,11 +2,14 @@
 import {
   cacheText,
   counted,
+  fullnessOf,
   listed,
   movesText,
   quotaText,
+  sizeText,
   slotRange,
   slotsOf,
+  usedText,
 } from '@kvorum/server/internal/cluster/health/words.js';
 import type { SeenKeyspace } from './client/cluster.js';
 import type { SeenLocation } from './client/keyspaces.js';
@@ -27,8 +30,8 @@ export function keyspaceTable(keyspaces: readonly SeenKeyspace[]): readonly stri
     keyspace.isSharded ? String(keyspace.shards.length) : '-',
     String(keyspace.wantedReplicas),
     keyspace.name === 'default' ? 'all' : cell(nodesOf(keyspace.shards, 'replicas')),
-    keyspace.keys.toLocaleString('en-US'),
-    `${showBytes(keyspace.countedBytes ?? keyspace.bytes)}${keyspace.quota === undefined ? '' : ` of ${showBytes(keyspace.quota.maxBytes)}`}`,
+    sizeText(keyspace.shards, keyspace.keys.toLocaleString('en-US')),
+    usedText(keyspace, showBytes),
   ]);
   return formatTable(['KEYSPACE', 'STATE', 'SHARDS', 'REPLICAS', 'NODES', 'KEYS', 'SIZE'], rows);
 }
@@ -39,7 +42,10 @@ export function stateOf(keyspace: SeenKeyspace): string {
   if (state !== 'active') return state;
   const stopped = shards.filter(({ hasMajority }) => !hasMajority).length;
   if (stopped > 0) return stopped === shards.length ? 'down' : 'partly down';
+  const fullness = fullnessOf(keyspace);
+  if (fullness === 'full') return fullness;
   if (shards.some(isHurt) || shortage(keyspace).length > 0) return 'degraded';
+  if (fullness !== undefined) return fullness;
   if (shards.some(({ split }) => split !== undefined)) return 'splitting';
   return movesLeft > 0 ? 'moving' : 'ok';
 }
@@ -121,7 +127,8 @@ function shardTable({ isSharded, shards }: SeenKeyspace, rowsMax: number): reado
     .map((shard) => [
       ...[String(shard.id), ...ifSharded(slotRange(shard)), cell(shard.replicas)],
       String(shard.hasMajority ? (shard.leader ?? 'none') : 'no majority'),
-      ...[shard.keys.toLocaleString('en-US'), showBytes(shard.bytes), showBytes(shard.historyBytes)],
+      sizeText([shard], shard.keys.toLocaleString('en-US')),
+      ...[shard.bytes, shard.historyBytes].map((bytes) => sizeText([shard], showBytes(bytes))),
     ]);
   const table = formatTable(['SHARD', ...ifSharded('SLOTS'), 'NODES', 'LEADER', 'KEYS', 'SIZE', 'HISTORY'], rows);
   return [...table, ...leftOut(shards.length - rows.length)];
@@ -133,7 +140,7 @@ function nodeTable(shards: readonly SeenShard[], rowsMax: number): readonly stri
     const held = shards.filter(({ replicas }) => replicas.includes(nodeId));
     const led = held.filter(({ leader }) => leader === nodeId);
     const bytes = held.reduce((sum, shard) => sum + shard.bytes, 0);
-    return [String(nodeId), String(held.length), String(led.length), showBytes(bytes)];
+    return [String(nodeId), String(held.length), String(led.length), sizeText(held, showBytes(bytes))];
   });
   return [...formatTable(['NODE', 'REPLICAS', 'LEADS', 'SIZE'], rows), ...leftOut(nodeIds.length - rows.length)];
 }

@@ -48,6 +48,7 @@ export const shardInfo = z.object({
   ...{ id: z.number(), firstSlot: z.number(), endSlot: z.number() },
   ...{ leader: z.number().nullable(), hasMajority: z.boolean(), ...dataSize },
   ...{ replicas: nodeIds, planned: nodeIds, missing: nodeIds, corrupt: nodeIds },
+  ...{ unevictableBytes: z.number().optional(), isSizeUnknown: z.boolean().optional() },
   split: splitInfo.optional(),
 });
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
+import type { LoadReport } from '@kvorum/server/internal/membership/load-report.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run } from '../testing/run.js';
@@ -96,7 +97,7 @@ test('the quota of default shows like any other, and the advice of health works'
   assert.match(await kvorum(`put a ${'v'.repeat(900)}`), /^ok/);
   assert.match(await kvorum(`put b ${VALUE}`), /^kvorum: the keyspace default has no room for this write/);
   const [, advice] =
-    /90 % of the quota is used in keyspace default,.*: kvorum (.*) SIZE/.exec(await kvorum('health')) ?? [];
+    /90 % of the quota is used in keyspace default,.*\(kvorum (.*) SIZE/.exec(await kvorum('health')) ?? [];
   assert.match(await kvorum(`${advice} 2KiB`), /of 2.0 KiB/);
   assert.match(await kvorum(`put b ${VALUE}`), /^ok/);
   assert.doesNotMatch(await kvorum('health'), /quota/);
@@ -185,7 +186,7 @@ test('workers empty a queue that has filled its quota', async (t) => {
 test('health warns of a nearly full quota, also in one shard, but not of a full cache', async (t) => {
   const { kvorum } = await withNode(t);
   const warning = (where: string, name: string): string =>
-    `at least 90 % of the quota is used in ${where}, and writes beyond it fail. If jobs wait in a queue, start its workers. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+    `at least 90 % of the quota is used in ${where}, and writes beyond it fail. If jobs wait in a queue, start its workers. Raise the quota (kvorum keyspace alter ${name} --max-bytes SIZE), or delete keys`;
   for (const [name, flags, length, expected] of [
     ['a', '1KiB', 850, undefined],
     ['b', '1KiB --when-full evict', 900, undefined],
@@ -215,10 +216,30 @@ test('health warns of a cache that is nearly full of keys without a ttl, until t
     assert.equal(await warningAfter(850), undefined);
     assert.equal(
       await warningAfter(900),
-      `at least 90 % of the quota is used in ${where} by keys without a ttl. A cache never evicts those, so writes beyond the quota fail. Give them a ttl, delete them, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`,
+      `at least 90 % of the quota is used in ${where} by keys without a ttl. A cache never evicts those, so writes beyond the quota fail. Give them a ttl, or make room. Raise the quota (kvorum keyspace alter ${name} --max-bytes SIZE), or delete keys`,
     );
     assert.equal(await warningAfter(900, ' --ttl 1h'), undefined);
   }
+});
+
+test('a keyspace above its quota is full, with what to do, and its refused writes count', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  await kvorum('keyspace create q --replicas 1');
+  for (const key of 'abc') await kvorum(`put ${key} ${VALUE} --keyspace q`);
+  await kvorum('keyspace alter q --max-bytes 1KiB');
+  assert.match(await kvorum('keyspace list'), /^q +full /m);
+  assert.match(await kvorum('keyspace describe q'), /^keyspace q: full.*^Raise the quota \(kvorum keyspace alter q /ms);
+  assert.match(await kvorum('health'), /the quota is used up in keyspace q, .* Raise the quota/);
+  const client = await connect(address);
+  t.after(() => client.close());
+  await assert.rejects(client.keyspace('q').set('set/a', VALUE), { code: 'NO_SPACE' });
+  const body = `{"then": [{"set": "txn/a", "value": "${VALUE}"}]}`;
+  assert.equal((await fetch(`http://${address}/ks/q/txn`, { method: 'POST', body })).status, 507);
+  const { rows } = JSON.parse(await kvorum('top --by prefix --json')) as LoadReport;
+  assert.deepEqual(rows.flatMap((row) => (row.refusedPerS > 0 && row.prefix ? row.prefix : [])).sort(), [
+    'set/',
+    'txn/',
+  ]);
 });
 
 test('a backup has format 3 only with a quota, and a restore brings that back', async (t) => {
@@ -251,7 +272,7 @@ test('small keys fill a quota with their memory, which list, describe, health an
   await kvorum('keyspace create q --replicas 1 --max-bytes 1KiB');
   for (const key of 'abcdefgh') assert.match(await kvorum(`put ${key} 1 --ttl 1h --keyspace q`), /^ok/);
   assert.match(await kvorum('put i 1 --keyspace q'), /has no room for this write/);
-  assert.match(await kvorum('keyspace list'), /^q +ok +- +1 +1 +8 +968 bytes of 1.0 KiB$/m);
+  assert.match(await kvorum('keyspace list'), /^q +almost full +- +1 +1 +8 +968 bytes of 1.0 KiB$/m);
   const use = 'It uses 968 bytes of 1.0 KiB (94 %): the memory of its keys is more than its 480 bytes of data.';
   assert.ok((await kvorum('keyspace describe q')).includes(use));
   assert.match(await kvorum('health'), /at least 90 % of the quota is used in keyspace q/);

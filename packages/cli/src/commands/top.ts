@@ -152,7 +152,8 @@ function loadOf({ nodes }: SeenHealth, history: SeenHistory): readonly string[] 
 /** Those that are not ok first, then the largest. Nothing if there is only `default`. */
 function keyspacesOf({ keyspaces }: SeenHealth): readonly string[] {
   if (keyspaces.length < 2) return [];
-  const rank = (keyspace: SeenKeyspace): number => ['degraded', 'moving', 'ok'].indexOf(stateOf(keyspace));
+  const rank = (keyspace: SeenKeyspace): number =>
+    ['degraded', 'almost full', 'moving', 'ok'].indexOf(stateOf(keyspace));
   const first = [...keyspaces].sort((a, b) => rank(a) - rank(b) || b.bytes - a.bytes).slice(0, KEYSPACES_MAX);
   const others = keyspaces.length - first.length;
   return [...keyspaceTable(first), ...(others === 0 ? [] : [`and ${others} more: kvorum keyspace list`]), ''];

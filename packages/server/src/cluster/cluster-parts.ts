@@ -1,5 +1,5 @@
 /** What the cluster service needs from its node. Types only. */
-import type { Clock, Random } from '../env/env.js';
+import type { Clock, Log, Random } from '../env/env.js';
 import type { MembershipStatus, TransferResult } from '../shard/configuration/membership.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import type { CallDefinition } from '../membership/calls/peer-calls.js';
@@ -11,6 +11,7 @@ import type { SettingFields } from '../registry/settings.js';
 
 export interface ClusterParts {
   readonly clock: Clock;
+  readonly log: Log;
   readonly random: Pick<Random, 'float'>;
   readonly self: SelfPart;
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'update' | 'setCluster' | 'changePlacement'>;

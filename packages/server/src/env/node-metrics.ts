@@ -63,6 +63,8 @@ export interface GrpcMethodMetrics {
 export interface GrpcMetrics {
   /** By name; see {@link grpcMethodMetrics}. */
   readonly methods: Map<string, GrpcMethodMetrics>;
+  /** The operations of batches, without the first of each, which counts as the call. */
+  furtherItems: number;
   openCalls: number;
   openConnections: number;
 }
@@ -217,7 +219,7 @@ export function createNodeMetrics(): NodeMetrics {
     memory: [],
     queues: [],
     queueSources: 0,
-    grpc: { methods: new Map(), openCalls: 0, openConnections: 0 },
+    grpc: { methods: new Map(), furtherItems: 0, openCalls: 0, openConnections: 0 },
     gate: { waitingCalls: 0, refusedCalls: 0, droppedCalls: 0 },
     wal: {
       appendedEntries: 0,

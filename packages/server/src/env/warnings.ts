@@ -54,7 +54,7 @@ export const warningTable = {
   NODE_TOO_OLD: ['A node is refused, because its version is too old.', '[Upgrade it](upgrading.md).'],
   NODE_GONE: [
     'Another node runs at the address of a member.',
-    '[Remove the old member](operations.md#3-a-node-is-gone), unless the cluster does.',
+    'If its data is lost, [remove the old member](operations.md#3-a-node-is-gone).',
     'KvorumNodeMissing',
   ],
   NODE_BEHIND: ['A node is far behind the leader.', 'Check its [disk, CPU and network](operations.md#6-slow).'],
@@ -183,12 +183,12 @@ export const warningTable = {
   ],
   MEMORY_FULL: [
     'The memory for keys is full.',
-    '[Delete keys, or add memory](memory.md#when-the-memory-is-full).',
+    '[Add memory, or delete keys](memory.md#when-the-memory-is-full).',
     'KvorumMemoryAlmostFull',
   ],
   MEMORY_ALMOST_FULL: [
     '80 % of the memory for keys is in use.',
-    '[Delete keys, or add memory](memory.md#when-the-memory-is-full).',
+    '[Add memory, or delete keys](memory.md#when-the-memory-is-full).',
     'KvorumMemoryAlmostFull',
   ],
   WRITES_REFUSED: [
@@ -197,7 +197,10 @@ export const warningTable = {
   ],
   REPLICA_PAUSED: ['A full node has paused replicas.', 'Make room before you stop another node.'],
   NO_ROOM_FOR_COPY: ['A new replica does not fit on a node.', 'Free as much disk space or memory as the warning says.'],
-  QUOTA_ALMOST_FULL: ['A shard uses 90 % of its quota.', 'Delete keys, or [raise the quota](keyspaces.md#quotas).'],
+  QUOTA_ALMOST_FULL: [
+    'A shard uses 90 % of its quota, or more.',
+    '[Raise the quota](keyspaces.md#quotas), or delete keys.',
+  ],
   MANY_CONNECTIONS: [
     'A node has 90 % of the clients or dashboards that it allows.',
     'Close some, or raise [the limit](limits.md#connections-lists-and-watches).',

@@ -69,7 +69,7 @@ export interface NodeHealth {
 export interface HistorySample {
   /** The end of the ten seconds, by the node's wall clock. */
   readonly atMs: number;
-  /** From clients, over gRPC and HTTP. */
+  /** From clients, over gRPC and HTTP. Each operation of a batch counts. */
   readonly requestsPerS: number;
   /** Commands that the node applied, from any client. */
   readonly writesPerS: number;
@@ -107,6 +107,8 @@ export interface NodeHistory {
   /** The last seconds up to now, while the newest sample can be ten seconds old. */
   readonly current?: HistorySample | undefined;
   readonly lines: readonly HistoryLine[];
+  /** The time of the newest line that was dropped for lack of room. Missing if there is none. */
+  readonly droppedMs?: number | undefined;
 }
 
 /** One node's last hour, or an `error` if it did not answer. */

@@ -43,6 +43,8 @@ export interface ShardInfo extends DataSize {
   readonly corrupt: readonly number[];
   /** Without a majority of voters that work, one of which reaches the rest, a shard takes no writes and no linearizable reads. */
   readonly hasMajority: boolean;
+  /** No replica has reported its size. Its figures are then 0, and the sums of its keyspace are too low. */
+  readonly isSizeUnknown?: boolean;
   /** Only in a cache: what the quota counts for the keys without a ttl, which are never evicted. */
   readonly unevictableBytes?: number;
   /** Missing unless it splits, or should. */

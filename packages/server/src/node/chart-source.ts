@@ -20,7 +20,7 @@ export function telemetrySource(
   ];
   const isLeader = data.role === 'leader';
   return {
-    requests: sumOf(served.flatMap(({ answers }) => answers)),
+    requests: sumOf(served.flatMap(({ answers }) => answers)) + grpc.furtherItems,
     writes: shard.appliedCommands,
     requestCounts: wal.syncMs.counts.map((_, at) => sumOf(served.map(({ latencyMs }) => latencyMs.counts[at] ?? 0))),
     syncCounts: [...wal.syncMs.counts],

@@ -25,6 +25,7 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
   const memberOf = (id: number) => peers.members().find((member) => member.nodeId === id);
   return {
     clock: env.clock,
+    log: env.log,
     random: env.random,
     gossipKeys: membership.gossipKeys.service,
     self: {

@@ -104,11 +104,12 @@ function describe(repairs: readonly OpenRepair[], registry: Registry): string {
   const what = `this new node waits for the repair of ${counted(repairs.length, 'shard')}; wait before you stop another node`;
   const inGrace = [...registry.nodes.values()]
     .filter((row) => !isGivenUp(registry, row) && repairs.some(({ gone }) => gone.includes(row.nodeId)))
+    .filter(({ nodeId }) => !repairs.some(({ gone, isBlocked }) => isBlocked && gone.includes(nodeId)))
     .map(({ nodeId }) => nodeId);
   if (inGrace.length === 0) return what;
   const names = listed(
     inGrace.map((id) => `node ${id}`),
     'and',
   );
-  return `${what}. There is no connection to ${names}. A node that is down is replaced after deadNodeGraceMs; if it is lost for good, do that now: kvorum remove ${inGrace[0]}`;
+  return `${what}. There is no connection to ${names}. Start a node that is down. Otherwise it is replaced after deadNodeGraceMs; if it is lost for good, do that now: kvorum remove ${inGrace[0]}`;
 }

@@ -32,7 +32,7 @@ export interface ShardsDeps
   readonly served: ServedShards;
   readonly registry: Pick<RegistryStore, 'local'>;
   /** The placed replicas. Only for the other shards. */
-  readonly replicas?: { readonly hasWaitingCopies: boolean };
+  readonly replicas?: { readonly waitingCopies: string | undefined };
 }
 
 /**
@@ -202,5 +202,5 @@ function isRepairHarmful(
     return memberKind(confState, raw.id) === 'voter' && !hasMajorityWithout(confState, raw.id, works);
   };
   if (isPlaced(damaged.shard)) return isNeeded(damaged);
-  return replicas?.hasWaitingCopies === true || [...loop.all].some(isNeeded);
+  return replicas?.waitingCopies !== undefined || [...loop.all].some(isNeeded);
 }

@@ -164,6 +164,7 @@ function startItems({ operations: items }: BatchRequest, call: MethodCall): Prom
     const message = `the batch has ${items.length} operations; allowed: ${allowed}`;
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'operations', allowed, mayHaveHappened: false });
   }
+  call.countItems(items.length);
   const pageBytes = Math.min(Math.floor(BATCH_PAGES_BYTES / items.length), PAGE_BYTES_MAX);
   const limits = { budget: { bytesLeft: BATCH_ANSWER_BYTES_MAX }, pageBytes };
   const failed = (cause: unknown): Init<BatchResult> => failedResult(kvError(call.publicError(cause), call.info));

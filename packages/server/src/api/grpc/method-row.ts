@@ -58,6 +58,8 @@ export interface MethodCall extends StreamReceiver, Receiver {
     request: Request,
     isForDelete?: boolean,
   ): Promise<Result>;
+  /** The call is a batch of so many operations. */
+  countItems(count: number): void;
   /** For an answer that says more to some callers. */
   has(access: Access): boolean;
   /** For the `ownerId` of a lease. */

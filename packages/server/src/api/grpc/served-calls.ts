@@ -268,6 +268,10 @@ class ServedCall implements MethodCall, Origin {
     return this.#span.run(() => deps.execute(operation, request, call));
   }
 
+  countItems(count: number): void {
+    this.#calls.deps.metrics.furtherItems += count - 1;
+  }
+
   has(access: Access): boolean {
     return this.#calls.deps.authorizer.refusal(this.caller, access) === undefined;
   }

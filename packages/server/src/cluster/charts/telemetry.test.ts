@@ -55,6 +55,22 @@ test('elections in the shards of keyspaces are not remembered, but their other l
   );
 });
 
+test('the lines of a large split push out each other, and the history says up to when lines are missing', () => {
+  const clock = new ManualClock();
+  const history = new Telemetry(clock);
+  const log = history.listenTo(silentLog);
+  log.info('role changed', { event: 'roleChanged', shard: 1 });
+  assert.equal(history.since(-1).droppedMs, undefined);
+  for (let shard = 2; shard < 500; shard += 1) {
+    clock.advance(1);
+    log.info('split a shard', { shard });
+  }
+  const { lines, droppedMs } = historyCall.answer.decode(encodeBody(history.since(-1)));
+  assert.deepEqual([lines.length, lines[0]?.message, droppedMs], [200, 'role changed', (lines[1]?.atMs ?? 0) - 1]);
+  for (let line = 0; line < 200; line += 1) log.warn('other');
+  assert.equal(history.since(-1).lines.filter(({ message }) => message === 'other').length, 200);
+});
+
 test('the callers of an overload are only in the log', () => {
   const history = new Telemetry(new ManualClock());
   history.listenTo(silentLog).info('the overload has ended', { refused: 7, busiestCallers: 'ann' });

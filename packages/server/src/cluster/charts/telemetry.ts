@@ -48,6 +48,7 @@ export class Telemetry {
   #read: (() => Reading) | undefined;
   /** Those of the last two samples, the newer first. */
   #readings: readonly Reading[] = [];
+  #droppedMs: number | undefined;
   #loopDelayMs = 0;
   #compactionNotedMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
@@ -98,6 +99,7 @@ export class Telemetry {
       samples: this.#samples.filter(isNew),
       current,
       lines: this.#lines.filter(isNew),
+      droppedMs: this.#droppedMs,
     };
   }
 
@@ -113,7 +115,11 @@ export class Telemetry {
     // The role `anonymous` may read the history, but not who causes the load.
     const { busiestCallers: _, ...open } = fields;
     this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(open) });
-    if (this.#lines.length > LINES_MAX) this.#lines.shift();
+    if (this.#lines.length <= LINES_MAX) return;
+    // Splits and moves log a few lines for each shard. Those go first while they take more than half of the room.
+    const ofShards = this.#lines.flatMap((line, at) => (isPlaced(Number(line.fields['shard'])) ? at : []));
+    const [dropped] = this.#lines.splice(ofShards.length > LINES_MAX / 2 ? (ofShards[0] ?? 0) : 0, 1);
+    this.#droppedMs = Math.max(this.#droppedMs ?? 0, dropped?.atMs ?? 0);
   }
 
   /** Adds a line to the history only, not to the log, because compactions are routine. */

@@ -282,7 +282,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      "no quorum: 1 of 3 voters answers, 2 are needed. If the missing voters are lost for good, stop node 1 (10.0.0.1:2380). Then on its machine see what can be saved: kvorum recover --plan --data-dir '/my data'",
+      'no quorum: 1 of 3 voters answers, 2 are needed. Wait for the voters that are starting',
       'node 2 (10.0.0.2:2380) is starting: wait a moment',
       'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. Without a quorum, it cannot be replaced or removed',
     ],

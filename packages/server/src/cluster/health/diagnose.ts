@@ -11,7 +11,7 @@ import { DEFAULT_SHARD, isPlaced, SYSTEM_SHARD } from '../../registry/placement.
 import { connectedIn } from '../keyspaces/keyspace-view.js';
 import { summaryOf, zoneSummary } from './health-summary.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
-import { keyspaceWarnings, neededNodes } from './keyspace-warnings.js';
+import { keyspaceWarnings } from './keyspace-warnings.js';
 import { hasMajority, neededZones, type ShardVotes, survivalOf } from './survival.js';
 import { type Absence, isAway, nodeWarnings, type Situation } from './node-warnings.js';
 import { isSpare } from './spares.js';
@@ -50,18 +50,17 @@ export function diagnose(
   placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
   { votes, areRightsOn, room }: ServingShards = { votes: [], areRightsOn: false },
 ): Diagnosis {
-  const situation = { ...situationOf(view, answers, votes), needed: neededNodes(placed.keyspaces) };
+  const situation = situationOf(view, answers, votes, neededNodes(placed.keyspaces, votes));
   const { nodes, voters, hasQuorum, hasLeader } = situation;
   const stoppedSystem = votes.find((each) => each.shard === SYSTEM_SHARD && !hasMajority(each));
   const lacksRights = areRightsOn && stoppedSystem !== undefined;
   const isDefaultStopped = votes.some((each) => each.shard === DEFAULT_SHARD && !hasMajority(each));
   const hasDefault = hasQuorum && hasLeader && !isDefaultStopped;
-  const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
   const problems = [
     ...nodeWarnings(situation),
     ...(hasDefault && stoppedSystem !== undefined ? systemWarning(stoppedSystem, areRightsOn) : []),
     ...memoryWarnings(nodes, placed.keyspaces),
-    ...keyspaceWarnings(placed.keyspaces, holding, placed.isRebalancePaused, hasQuorum, room?.waiting),
+    ...keyspaceWarnings(placed.keyspaces, nodes, placed.isRebalancePaused, hasQuorum, room?.waiting),
     ...(hasQuorum ? (room?.warnings ?? []) : []),
   ];
   const active = placed.keyspaces.filter(({ name, state }) => name !== 'default' && state === 'active');
@@ -101,11 +100,19 @@ function systemWarning({ voters, faults }: ShardVotes, areRightsOn: boolean): re
   );
 }
 
+/** Those that a stopped shard waits for. `votes` has the system shard, and `keyspaces` those that are being restored. */
+function neededNodes(keyspaces: KeyspacesHealth['keyspaces'], votes: readonly ShardVotes[]): ReadonlySet<number> {
+  const shards = keyspaces.flatMap((keyspace) => (keyspace.state === 'dropping' ? [] : keyspace.shards));
+  const system = votes.flatMap((each) => (each.shard === SYSTEM_SHARD && !hasMajority(each) ? each.voters : []));
+  return new Set([...system, ...shards.flatMap((shard) => (shard.hasMajority ? [] : shard.missing))]);
+}
+
 function situationOf(
   view: ClusterView,
   answers: ReadonlyMap<number, NodeAnswer>,
   votes: readonly ShardVotes[],
-): Omit<Situation, 'needed'> {
+  needed: ReadonlySet<number>,
+): Situation {
   const answered = [...answers.values()].flatMap((answer) => ('stats' in answer ? [answer.stats] : []));
   const leader = answered.find(({ role }) => role === 'leader');
   const linked = new Set(answered.flatMap(({ links = [] }) => connectedIn(links)));
@@ -122,6 +129,8 @@ function situationOf(
       health: healthOf(member, answer, leader),
       isDiskSlow: isDiskSlow(answer),
       absence,
+      isStarting: absence === 'starting' || stats?.isOpening === true,
+      isNeeded: needed.has(member.nodeId),
       isOnlyConnected: answer !== undefined && 'error' in answer && answer.isConnected === true,
       mayRun:
         absence === 'unresolved' || absence === 'untrusted' || (absence !== 'stopped' && linked.has(member.nodeId)),

@@ -17,6 +17,8 @@ interface Situation {
   readonly lost?: readonly number[];
   /** Of those that are down. */
   readonly absence?: Absence;
+  /** Nodes that answer, but have yet to open their replicas. */
+  readonly opening?: readonly number[];
   readonly isPaused?: boolean;
   readonly systemVoters?: readonly number[];
   readonly areRightsOn?: boolean;
@@ -24,7 +26,7 @@ interface Situation {
 
 /** The health, without the warnings that it would also have without keyspaces. */
 function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}) {
-  const { nodes = 5, voters = 3, down = [], lost = [], isPaused = false } = situation;
+  const { nodes = 5, voters = 3, down = [], lost = [], opening = [], isPaused = false } = situation;
   const members = Array.from({ length: nodes }, (_, at): ClusterMember => {
     const state = lost.includes(at + 1) ? 'lost' : 'active';
     return fakeMember(at + 1, { membership: at < voters ? 'voter' : 'learner', state });
@@ -32,7 +34,10 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   const up = members.map(({ nodeId }) => nodeId).filter((nodeId) => !down.includes(nodeId));
   const stats = { incarnation: '', clusterId: '', isReady: true, role: 'follower', leader: 1, warnings: [] };
   const answers = new Map(
-    up.map((nodeId): [number, NodeAnswer] => [nodeId, { stats: { ...stats, nodeId, appliedIndex: 1, lastIndex: 1 } }]),
+    up.map((nodeId): [number, NodeAnswer] => [
+      nodeId,
+      { stats: { ...stats, nodeId, appliedIndex: 1, lastIndex: 1, isOpening: opening.includes(nodeId) } },
+    ]),
   );
   const { absence } = situation;
   if (absence !== undefined) for (const nodeId of down) answers.set(nodeId, { error: 'no answer', absence });
@@ -253,6 +258,23 @@ test('no warning advises removing a node that a stopped shard needs', () => {
     );
   assert.deepEqual(removable({ a: { on }, b: { on: [1, 2, 5] } }), new Set(['kvorum remove 6']));
   assert.equal(removable({ b: { on: [1, 2, 5] } }).size, 3);
+});
+
+test('nor one whose address another node has, one that the system shard needs, or one for a drop', () => {
+  for (const [given, situation] of [
+    [{ a: { on } }, { absence: 'gone' }],
+    [{}, { systemVoters: on }],
+    [{ a: { on }, b: { on, state: 'dropping' } }, {}],
+  ] as const)
+    assert.doesNotMatch(healthOf(given, { down: [4, 5], ...situation }).all.join(), /kvorum remove/);
+});
+
+test('no warning advises a recovery while a node opens its replicas', () => {
+  for (const situation of [{}, { down: [4] }, { down: [4], absence: 'gone' }] as const) {
+    const { all } = healthOf({ a: { on, reports: { 4: null, 5: null } } }, { opening: [5], ...situation });
+    assert.match(all.join('\n'), /Wait for node 5 \S+ to start$/m);
+    assert.doesNotMatch(all.join(), /kvorum recover/);
+  }
 });
 
 test('without a quorum, no warning advises recover --keyspace, which needs one', () => {

@@ -4,26 +4,14 @@
  */
 import { isCache } from '@kvorum/core/kv/meta.js';
 import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
-import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import { isMajority } from '../../shard/configuration/membership.js';
 import { oversizedShards } from '../keyspaces/split-view.js';
-import type { Absence } from './node-warnings.js';
-import { bytesAtFullest, counted, listed, mayStillRun, nameOf, namesOf, slotsOf, START_WORKERS } from './words.js';
+import { isAway, type Seen } from './node-warnings.js';
+import { counted, fullnessOf, listed, mayStillRun, nameOf, namesOf, quotaWarning, slotsOf } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
 const SLOT_WARNINGS_MAX = 5;
-/** A warning begins at this share of a quota. */
-const QUOTA_WARNING_PERCENT = 90;
-
-/** A member, and whether it has answered. */
-export interface HoldingNode extends ClusterMember {
-  readonly isAway: boolean;
-  readonly absence?: Absence | undefined;
-  readonly isOnlyConnected?: boolean;
-  readonly mayRun?: boolean;
-  readonly isLogHung?: boolean | undefined;
-}
 
 /**
  * @param hasQuorum whether the cluster has one
@@ -31,7 +19,7 @@ export interface HoldingNode extends ClusterMember {
  */
 export function keyspaceWarnings(
   keyspaces: readonly KeyspaceInfo[],
-  nodes: readonly HoldingNode[],
+  nodes: readonly Seen[],
   isPaused: boolean,
   hasQuorum: boolean,
   waiting: readonly number[] = [],
@@ -46,7 +34,6 @@ export function keyspaceWarnings(
   const up = inState('active').filter((keyspace) => !isDown(keyspace));
   // If no replica has answered, the leader is only unknown.
   const leaderless = having(up, ({ leader, missing, replicas }) => leader === null && missing.length < replicas.length);
-  const needed = neededNodes(keyspaces);
   const restoring = inState('restoring');
   const unloaded = restoring.filter(({ shards }) => shards.length === 0);
   const loading = restoring.filter(({ shards }) => shards.length > 0);
@@ -59,9 +46,7 @@ export function keyspaceWarnings(
       (names) => `no majority in ${names}, so reads and writes fail there. ${advice(byName)}`,
     ),
     ...about('NO_LEADER', leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
-    ...nodes.flatMap((node) =>
-      missingOn(node, up, nodes, waiting, needed.has(node.nodeId)).map((own) => ({ ...own, nodeId: node.nodeId })),
-    ),
+    ...nodes.flatMap((node) => missingOn(node, up, nodes, waiting).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...tooFewNodes(up.filter(({ shards }) => !shards.some(({ id }) => waiting.includes(id)))),
     ...nearQuota([...keyspaces.filter(({ name }) => name === 'default'), ...up], false),
@@ -77,7 +62,8 @@ export function keyspaceWarnings(
       return `restoring ${names}: wait. If kvorum keyspace restore was interrupted, run it again`;
     }),
     ...about('DROP_BLOCKED', inState('dropping').filter(isDown), (names) => {
-      return `dropping ${names} needs a majority of the replicas: start the nodes that are down. Remove those that are lost for good with kvorum remove`;
+      const remove = down.length > 0 ? '' : '. Remove those that are lost for good with kvorum remove';
+      return `dropping ${names} needs a majority of the replicas: start the nodes that are down${remove}`;
     }),
     ...about(
       'MOVES_PAUSED',
@@ -90,12 +76,6 @@ export function keyspaceWarnings(
 /** Also if only some of its shards are. */
 export function isDown({ shards }: KeyspaceInfo): boolean {
   return shards.some(({ hasMajority }) => !hasMajority);
-}
-
-/** Those that a stopped shard waits for. No warning advises removing one of them. */
-export function neededNodes(keyspaces: readonly KeyspaceInfo[]): ReadonlySet<number> {
-  const shards = keyspaces.flatMap((keyspace) => (keyspace.state === 'dropping' ? [] : keyspace.shards));
-  return new Set(shards.flatMap(({ hasMajority, missing }) => (hasMajority ? [] : missing)));
 }
 
 /** No sentence without a keyspace. */
@@ -117,14 +97,14 @@ function stoppedSlots({ name, shards }: KeyspaceInfo): string {
   return `${what}, so reads and writes of their keys fail${stopped.length < shards.length ? '; the other slots serve' : ''}`;
 }
 
-function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): string {
+function wayOut(down: readonly KeyspaceInfo[], nodes: readonly Seen[]): string {
   const shards = down.flatMap((keyspace) => keyspace.shards.filter(({ hasMajority }) => !hasMajority));
   const missingIds = new Set(shards.flatMap(({ missing }) => missing));
   // A removed node stays a member while a shard needs it, so starting it helps.
-  const isGone = ({ nodeId, state, absence }: HoldingNode): boolean =>
+  const isGone = ({ nodeId, state, absence }: Seen): boolean =>
     absence === 'gone' || (state === 'lost' && nodes.some(({ replaces }) => replaces === nodeId));
   const missing = nodes.filter((node) => missingIds.has(node.nodeId) && !isGone(node));
-  const away = missing.filter(({ isAway, absence }) => isAway && absence !== 'starting');
+  const away = missing.filter((node) => isAway(node) && !node.isStarting);
   const running = away.filter(({ mayRun }) => mayRun);
   const mayCommit = ({ replicas, missing, corrupt }: ShardInfo): boolean =>
     isMajority(
@@ -134,10 +114,10 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
   if (running.length > 0 && shards.some(mayCommit)) return mayStillRun(running);
   const recover = `kvorum recover --keyspace ${down[0]?.name}${down.length > 1 ? ', and the same for each other keyspace' : ''}`;
   const pending = away.some(({ state }) => state === 'lost') ? ': a removal waits until the replicas have moved' : '';
-  if (away.length > 0)
-    return `Start ${listed(away.map(nameOf), 'and')}${pending}. If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
-  const starting = missing.filter(({ absence }) => absence === 'starting');
-  if (starting.length > 0) return `Wait for ${listed(starting.map(nameOf), 'and')} to start`;
+  const start = away.length === 0 ? '' : `Start ${listed(away.map(nameOf), 'and')}${pending}. `;
+  const starting = missing.filter(({ isStarting }) => isStarting);
+  if (starting.length > 0) return `${start}Wait for ${listed(starting.map(nameOf), 'and')} to start`;
+  if (away.length > 0) return `${start}If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
   const hung = missing.filter(({ isLogHung }) => isLogHung);
   if (hung.length > 0) return `Repair the disk of ${listed(hung.map(nameOf), 'and')}`;
   if (shards.every(({ missing, corrupt }) => missing.length + corrupt.length === 0))
@@ -148,33 +128,32 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
 }
 
 function missingOn(
-  node: HoldingNode,
+  node: Seen,
   up: readonly KeyspaceInfo[],
-  nodes: readonly HoldingNode[],
+  nodes: readonly Seen[],
   waiting: readonly number[],
-  isNeeded: boolean,
 ): readonly Warning[] {
-  const { nodeId, isOnlyConnected } = node;
+  const { nodeId, isOnlyConnected, isNeeded } = node;
   if (isOnlyConnected) return [];
   const isMissing = ({ missing, corrupt }: ShardInfo) => missing.includes(nodeId) && !corrupt.includes(nodeId);
   const keyspaces = having(up, isMissing);
   return about('REPLICA_MISSING', keyspaces, (names) => {
     const what = `${nameOf(node)} is missing as a replica of ${names}`;
     if (node.isLogHung) return `${what}, because its disk hangs`;
-    if (!node.isAway) return `${what}: the node answers, and gets a new copy; wait a moment`;
+    if (!isAway(node)) return `${what}: the node answers, and gets a new copy; wait a moment`;
     if (isNeeded) return `${what}: start it`;
     const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
     if (shards.some(({ id }) => waiting.includes(id))) return `${what}: start it, or add a node`;
     if (shards.every(({ planned }) => !planned.includes(nodeId)))
       return `${what}: other nodes take over. To see the progress: kvorum rebalance`;
-    const usable = nodes.filter(({ isAway, state, pin }) => !isAway && state === 'active' && pin !== 'learner');
+    const usable = nodes.filter((each) => !isAway(each) && each.state === 'active' && each.pin !== 'learner');
     if (!shards.every(({ replicas }) => usable.some((other) => !replicas.includes(other.nodeId))))
       return `${what}, and too few nodes are left to take over: start it, or add a node`;
     return `${what}: start it. Otherwise other nodes take over after deadNodeGraceMs, or at once with kvorum remove ${nodeId}`;
   });
 }
 
-function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly Warning[] {
+function corruptOn(node: Seen, up: readonly KeyspaceInfo[]): readonly Warning[] {
   return about(
     'REPLICA_CORRUPT',
     having(up, ({ corrupt }) => corrupt.includes(node.nodeId)),
@@ -183,20 +162,10 @@ function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly War
   );
 }
 
-/** The fullest shard counts, because it refuses writes first. In a cache, only what cannot be evicted counts. */
 function nearQuota(up: readonly KeyspaceInfo[], ofCaches: boolean): readonly Warning[] {
-  const full = up.filter(({ quota, shards }) => {
-    if (quota === undefined || isCache(quota) !== ofCaches) return false;
-    const kept = ofCaches ? shards.map((shard) => ({ ...shard, countedBytes: shard.unevictableBytes ?? 0 })) : shards;
-    return 100 * bytesAtFullest(kept) >= QUOTA_WARNING_PERCENT * quota.maxBytes;
-  });
-  const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
-  const name = full.length === 1 ? full[0]?.name : 'NAME';
-  const rest = ofCaches
-    ? ' by keys without a ttl. A cache never evicts those, so writes beyond the quota fail. Give them a ttl, delete them'
-    : `, and writes beyond it fail. ${START_WORKERS} Delete keys`;
-  return about('QUOTA_ALMOST_FULL', full, (names) => {
-    return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}${rest}, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+  return (['full', 'almost full'] as const).flatMap((fullness) => {
+    const full = up.filter((keyspace) => fullnessOf(keyspace) === fullness && isCache(keyspace.quota) === ofCaches);
+    return about('QUOTA_ALMOST_FULL', full, () => quotaWarning(full, fullness === 'full', ofCaches));
   });
 }
 

@@ -31,6 +31,10 @@ export interface Seen extends ClusterMember {
   readonly isDiskSlow: boolean;
   readonly ring?: RingView | undefined;
   readonly absence: Absence | undefined;
+  /** Also while it answers, but still opens its replicas. */
+  readonly isStarting: boolean;
+  /** A stopped shard waits for it, so no warning advises removing it. */
+  readonly isNeeded: boolean;
   /** It does not answer, but Raft's connection to it works. */
   readonly isOnlyConnected: boolean;
   /** Its silence is no sign that it is down: a node is connected to it, or DNS or TLS has kept the question from it. */
@@ -54,8 +58,6 @@ export interface Situation {
   readonly hasLeader: boolean;
   /** Learners that can replace a voter. */
   readonly spares: readonly Seen[];
-  /** The ids of the nodes that a stopped shard waits for. */
-  readonly needed: ReadonlySet<number>;
   /** Nodes that a new cluster waits for; undefined once it has started. */
   readonly awaited: readonly AwaitedNode[] | undefined;
 }
@@ -101,6 +103,8 @@ const rules: readonly Rule[] = [
     const count = `${alive} of ${voters.length} voters ${answer}, ${quorum} are needed`;
     const running = away.filter(({ mayRun }) => mayRun);
     if (alive + running.length >= quorum) return warn('NO_QUORUM', `no quorum: ${count}. ${mayStillRun(running)}`);
+    if (alive + away.filter(({ isStarting }) => isStarting).length >= quorum)
+      return warn('NO_QUORUM', `no quorum: ${count}. Wait for the voters that are starting`);
     const mayBeCutOff = away.filter(({ absence, mayRun }) => mayRun || absence === 'unheard').length >= quorum;
     const ask = mayBeCutOff
       ? ' The others may still work without this node, so first ask one of them (--endpoint).'
@@ -112,7 +116,7 @@ const rules: readonly Rule[] = [
       `no quorum: ${count}.${ask}${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
     );
   },
-  function awayNodes({ nodes, hasQuorum, spares, needed, awaited }) {
+  function awayNodes({ nodes, hasQuorum, spares, awaited }) {
     if (awaited !== undefined) return [];
     return nodes.filter(isAway).flatMap((node) => {
       if (isTooOld(node, nodes)) return [];
@@ -145,7 +149,7 @@ const rules: readonly Rule[] = [
         return warnOf(node, 'NODE_UNREACHABLE', `${what}, but it is still connected: ${advice}`);
       }
       if (node.membership !== 'voter') {
-        const other = needed.has(node.nodeId) ? '' : `, or remove it with kvorum remove ${node.nodeId}`;
+        const other = node.isNeeded ? '' : `, or remove it with kvorum remove ${node.nodeId}`;
         return warnOf(node, 'NODE_DOWN', `${what}: start it${other}`);
       }
       const [spare] = spares;
@@ -342,7 +346,8 @@ function howToRecover(survivors: readonly Seen[]): string {
 }
 
 /** What happens to a member that will never answer again. */
-function wayOut({ nodeId, membership }: Seen, nodes: readonly Seen[]): string {
+function wayOut({ nodeId, membership, isNeeded }: Seen, nodes: readonly Seen[]): string {
+  if (isNeeded) return 'A stopped shard needs its data: if its data directory still exists, start a node with it';
   const successor = nodes.find((node) => node.replaces === nodeId && node.pin !== 'learner' && !isAway(node));
   if (successor !== undefined)
     return `The cluster is replacing node ${nodeId}; kvorum rebalance shows the progress. If that has not begun after a minute: kvorum remove ${nodeId}`;

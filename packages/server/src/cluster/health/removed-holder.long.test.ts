@@ -4,6 +4,25 @@ import { test } from 'node:test';
 import { bytes, keyIn, text } from '../../forwarding/testing/sharded-rig.js';
 import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
 
+test('health advises no recovery at any moment of the start of a node that a shard needs', async (t) => {
+  const world = new PlacedCluster({ nodes: 4 });
+  t.after(() => world.end());
+  await world.start();
+  await world.create('s', 1, { shards: 16 });
+  const { cluster } = world.node(1);
+  world.machine(4).kill();
+  await world.pass(2_000);
+  world.machine(4).start();
+  let hasAnswered = false;
+  for (let isDown = true; isDown; await world.pass(1)) {
+    const { nodes, problems } = await world.drive(cluster.health());
+    const stopped = problems.find(({ code }) => code === 'KEYSPACE_DOWN');
+    hasAnswered ||= nodes.every(({ error }) => error === undefined || error === 'it is starting');
+    if (hasAnswered && stopped !== undefined) assert.match(stopped.message, /Wait for node 4 \S+ to start$/);
+    isDown = stopped !== undefined;
+  }
+});
+
 test('health advises starting that node, which brings its keys back and completes the removal', async (t) => {
   const world = new PlacedCluster({ nodes: 4 });
   t.after(() => world.end());

@@ -1,6 +1,7 @@
 /** Parts of the sentences in health reports. */
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { CacheCounts } from '@kvorum/core/kv/read-types.js';
+import { slotCount } from '@kvorum/protocol';
 import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { ShardInfo } from '../../membership/keyspace-service.js';
@@ -9,6 +10,9 @@ import type { ShardInfo } from '../../membership/keyspace-service.js';
 const NAMES_MAX = 3;
 /** The same for ranges of slots. */
 const RANGES_MAX = 8;
+/** Of a quota. Writes fail before 100 %, because the last one does not fit. */
+const FULL_PERCENT = 99;
+const ALMOST_FULL_PERCENT = 90;
 
 type Slots = Pick<ShardInfo, 'firstSlot' | 'endSlot'>;
 
@@ -86,9 +90,47 @@ export function listed(words: readonly string[], last: string): string {
 interface Size {
   readonly bytes: number;
   readonly countedBytes?: number | undefined;
+  readonly unevictableBytes?: number | undefined;
+  readonly isSizeUnknown?: boolean | undefined;
+}
+
+/** Marks a figure that is summed over these shards, if the size of some is not known. */
+export function sizeText(shards: readonly Size[], figure: string): string {
+  const known = shards.filter(({ isSizeUnknown }) => !isSizeUnknown).length;
+  if (known === shards.length) return figure;
+  return known === 0 ? 'unknown' : `at least ${figure}`;
+}
+
+/** `3 MiB`, or `3 MiB of 4 MiB` with a quota. */
+export function usedText({ quota, bytes, countedBytes = bytes, shards }: QuotaUse, show: (bytes: number) => string) {
+  const used = sizeText(shards, show(countedBytes));
+  return quota === undefined ? used : `${used}${used === 'unknown' ? ',' : ''} of ${show(quota.maxBytes)}`;
+}
+
+/** The fullest shard counts, because it refuses writes first. In a cache, only what cannot be evicted counts. */
+export function fullnessOf({ quota, shards }: Pick<QuotaUse, 'quota' | 'shards'>): 'full' | 'almost full' | undefined {
+  if (quota === undefined) return undefined;
+  const kept = shards.map((shard) => ({ ...shard, countedBytes: shard.unevictableBytes ?? 0 }));
+  const percent = (100 * bytesAtFullest(quota.whenFull === 'refuse' ? shards : kept)) / quota.maxBytes;
+  if (percent >= FULL_PERCENT) return 'full';
+  return percent >= ALMOST_FULL_PERCENT ? 'almost full' : undefined;
+}
+
+export function quotaWarning(full: readonly QuotaUse[], isUsedUp: boolean, areCaches: boolean): string {
+  const used = isUsedUp ? 'the quota is used up' : `at least ${ALMOST_FULL_PERCENT} % of the quota is used`;
+  const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
+  const rest = areCaches
+    ? ' by keys without a ttl. A cache never evicts those, so writes beyond the quota fail. Give them a ttl, or make room.'
+    : `, and writes beyond it fail. ${START_WORKERS}`;
+  return `${used} in ${where}${namesOf(full)}${rest} ${quotaAdvice((full.length === 1 && full[0]?.name) || 'NAME')}`;
+}
+
+function quotaAdvice(name: string): string {
+  return `Raise the quota (kvorum keyspace alter ${name} --max-bytes SIZE), or delete keys`;
 }
 
 interface QuotaUse extends Size {
+  readonly name: string;
   readonly quota?: { readonly maxBytes: number; readonly whenFull: string } | undefined;
   readonly shards: readonly (Slots & Size)[];
 }
@@ -101,22 +143,24 @@ const whenFullWords: Readonly<Record<string, string>> = {
 
 /** Sentences about how much of its quota a keyspace uses; none without a quota. */
 export function quotaText(keyspace: QuotaUse, show: (bytes: number) => string): readonly string[] {
-  const { quota, bytes: dataBytes, countedBytes: bytes = dataBytes, shards } = keyspace;
+  const { name, quota, bytes: dataBytes, countedBytes: bytes = dataBytes, shards } = keyspace;
   if (quota === undefined) return [];
   const percent = (used: number): string => `${Math.floor((100 * used) / quota.maxBytes)} %`;
   const action = whenFullWords[quota.whenFull] ?? `follows the policy ${quota.whenFull}`;
+  const advice = fullnessOf(keyspace) === undefined ? [] : [`${quotaAdvice(name)}.`];
+  if (shards.some(({ isSizeUnknown }) => isSizeUnknown))
+    return [`Its size is ${usedText(keyspace, show)}. When full, it ${action}.`, ...advice];
   // Rounded sizes can be equal below 100 %.
   const used = bytes < quota.maxBytes && show(bytes) === show(quota.maxBytes) ? 'almost all' : show(bytes);
   const memory = bytes > dataBytes ? `: the memory of its keys is more than its ${show(dataBytes)} of data` : '';
   const use = `It uses ${used} of ${show(quota.maxBytes)} (${percent(bytes)})${memory}. When full, it ${action}.`;
-  if (shards.length < 2) return [use];
+  if (shards.length < 2) return [use, ...advice];
   const isEven = new Set(shards.map(({ firstSlot, endSlot }) => endSlot - firstSlot)).size === 1;
   const part = isEven ? `may have ${show(Math.floor(quota.maxBytes / shards.length))}` : 'gets a part by its slots';
-  return [use, `Each shard ${part}; the fullest uses ${percent(bytesAtFullest(shards))} of that.`];
+  return [use, `Each shard ${part}; the fullest uses ${percent(bytesAtFullest(shards))} of that.`, ...advice];
 }
 
-interface CacheUse extends Pick<QuotaUse, 'quota'> {
-  readonly name: string;
+interface CacheUse extends Pick<QuotaUse, 'name' | 'quota'> {
   readonly cache?: CacheCounts | undefined;
 }
 
@@ -132,9 +176,9 @@ export function cacheText({ name, quota, cache }: CacheUse): readonly string[] {
 }
 
 /** The size of a keyspace if all its slots were as full as those of its fullest shard. */
-export function bytesAtFullest(shards: QuotaUse['shards']): number {
-  const slots = shards.at(-1)?.endSlot ?? 0;
-  return Math.max(...shards.map((one) => ((one.countedBytes ?? one.bytes) * slots) / (one.endSlot - one.firstSlot)));
+function bytesAtFullest(shards: QuotaUse['shards']): number {
+  const perSlot = shards.map((one) => (one.countedBytes ?? one.bytes) / (one.endSlot - one.firstSlot));
+  return Math.max(...perSlot) * slotCount;
 }
 
 /** `3 moves`, `1 split` or `3 moves and 1 split`. @param movesLeft including the splits */

@@ -61,7 +61,7 @@ const cases: readonly Case[] = [
     'if no replica answers, the row counts',
     { on },
     [4],
-    { leader: null, missing: on, hasMajority: false, keys: 0, bytes: 0, historyBytes: 0 },
+    { leader: null, missing: on, hasMajority: false, keys: 0, bytes: 0, historyBytes: 0, isSizeUnknown: true },
     0,
     0,
   ],

@@ -256,7 +256,7 @@ function seeShard(
   const isLeaderless = leader === null && sound.length > 0;
   const votes = isLeaderless ? answering : withConnected(answering, leader, reports);
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
-  const state = { missing, corrupt, hasMajority: hasMajority(votes) };
+  const state = { missing, corrupt, hasMajority: hasMajority(votes), ...(!newest && { isSizeUnknown: true }) };
   const cacheCounts = sound.flatMap(({ cache }) => cache ?? []);
   return { shard: { id, firstSlot, endSlot, ...members, ...state, ...size }, votes, cacheCounts };
 }

@@ -81,19 +81,21 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async create(name: string, options: CreateKeyspaceOptions = {}): Promise<KeyspaceInfo> {
     const { replicas = REPLICAS_DEFAULT, shards, ifMissing = false, timeoutMs = MEMBER_CHANGE_MS_DEFAULT } = options;
-    const { clock, peers, random } = this.#parts;
+    const { clock, log, peers, random } = this.#parts;
     const waitMs = readTimeout(timeoutMs);
     const untilMs = clock.nowMs() + waitMs;
     const quota = changedQuota(undefined, options);
     const splitAt = firstSplitAt(options);
     if (ifMissing && name === 'default') return this.describe(name);
     const id = randomId(random.float());
-    await this.#change(untilMs, (now) => {
+    const created = await this.#change(untilMs, (now) => {
       if (ifMissing && now.placement.keyspaces.get(name)?.state === 'active') return undefined;
       const splitAtBytes = (splitAt ?? SPLIT_AT_BYTES_DEFAULT) || undefined;
       const keyspace = { name, id, replicas, shards, quota, splitAtBytes };
       return createKeyspace(now, keyspace, (nodeId) => peers.isConnected(nodeId));
     });
+    if (created.placement.keyspaces.get(name)?.id === id)
+      log.info(`created keyspace ${name}`, { replicas, shards, ...quota });
     // A leader soon writes its voters into the row. Waiting for that costs nothing, unlike asking the nodes.
     const hasReported = (): boolean => {
       const { placement } = this.#parts.registry.local();
@@ -135,13 +137,17 @@ export class NodeKeyspaceService implements KeyspaceService {
   async alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo> {
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
     const isOfQuota = change.maxBytes !== undefined || change.whenFull !== undefined;
-    if (name === 'default') await this.#alterDefault(change, untilMs);
+    const { replicas, shards, splitAt, maxBytes, whenFull } = change;
+    const fields = { replicas, shards, splitAt, maxBytes, whenFull };
+    const logChange = () => this.#parts.log.info(`changed keyspace ${name}`, fields);
+    if (name === 'default') await this.#alterDefault(change, untilMs).then(logChange);
     else {
       const registry = await this.#change(untilMs, (now) => {
         const altered = alterKeyspace(now, name, change);
         for (const row of altered?.keyspaces ?? []) requireRoomForReplicas(now, row);
         return altered;
       });
+      logChange();
       const { state } = existingKeyspace(registry.placement, name);
       if (!isOfQuota || state !== 'active') return (await this.#describe(registry, name)).info;
     }
@@ -149,7 +155,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 
   async drop(name: string, { timeoutMs = MEMBER_CHANGE_MS_DEFAULT }: KeyspaceWaitOptions = {}): Promise<void> {
-    const { clock, registry } = this.#parts;
+    const { clock, log, registry } = this.#parts;
     const waitMs = readTimeout(timeoutMs);
     const untilMs = clock.nowMs() + waitMs;
     let row: KeyspaceRow | undefined;
@@ -157,6 +163,7 @@ export class NodeKeyspaceService implements KeyspaceService {
       row ??= existingKeyspace(now.placement, name);
       return dropKeyspace(now, row);
     });
+    log.info(`dropped keyspace ${name}`);
     const isFree = (): boolean => registry.local().placement.keyspaces.get(name)?.id !== row?.id;
     if (await this.#wait(untilMs, isFree)) return;
     const message = `not finished within ${waitMs} ms, but the keyspace ${name} is still being dropped. To see what is missing: kvorum health`;

@@ -68,12 +68,13 @@ test("a shard's part of a quota goes by its slots, and rounding never contradict
     { firstSlot: 8_192, endSlot: 12_288, bytes: 1_000 },
     { firstSlot: 12_288, endSlot: 16_384, bytes: 990 },
   ];
-  const use = { quota: { maxBytes: 4_000, whenFull: 'refuse' }, bytes: 3_980, shards };
+  const use = { name: 'a', quota: { maxBytes: 4_000, whenFull: 'refuse' }, bytes: 3_980, shards };
   assert.deepEqual(
     quotaText(use, (bytes) => `${Math.round(bytes / 1_000)} kB`),
     [
       'It uses almost all of 4 kB (99 %). When full, it refuses writes.',
       'Each shard gets a part by its slots; the fullest uses 100 % of that.',
+      'Raise the quota (kvorum keyspace alter a --max-bytes SIZE), or delete keys.',
     ],
   );
 });

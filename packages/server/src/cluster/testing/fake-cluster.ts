@@ -3,6 +3,7 @@
  * shards, instant calls, and a test's own steps in place of the shards' leaders. Its clock moves only while somebody
  * waits.
  */
+import { silentLog } from '../../env/silent-log.js';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { type ConfState, confStateOf } from '@kvorum/core/raft/snapshot.js';
 import type { Clock } from '../../env/env.js';
@@ -93,6 +94,7 @@ export class FakeCluster {
   partsOf(nodeId: number): ClusterParts {
     return {
       clock: this.#clock(),
+      log: silentLog,
       random: { float: () => 0.5 },
       self: {
         ...identityOf(nodeId),

@@ -327,6 +327,8 @@ const stats = {
   problems: orElse(list(object({ code: text, message: text, openMessage: optional(text) }), 'skip'), undefined),
   /** Possible improvements that only the node itself can know. */
   suggestions: optional(list(text, 'skip')),
+  /** It has replicas on its disk that it has yet to open. */
+  isOpening: optional(boolean),
   /** Undefined without `withReplicas`. */
   replicas: orElse(list(object(replica)), undefined),
   /** The same for the system shard, which 0.6.0 would refuse in that list. */
@@ -374,6 +376,7 @@ export const historyCall = defineCall(
     samples: orElse(list(object(sample), 'skip'), []),
     current: optional(object(sample)),
     lines: orElse(list(object(line), 'skip'), []),
+    droppedMs: optional(number),
   },
 );
 

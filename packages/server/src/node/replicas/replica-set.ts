@@ -124,10 +124,10 @@ export class ReplicaSet implements PlacedInbox {
     this.#isLoaded = true;
   }
 
-  /** Whether the node may have copies that are needed but do not run: they are yet to open, or a recovery stopped them. */
-  get hasWaitingCopies(): boolean {
-    if (!this.#isLoaded) return true;
-    return [...this.#held].some(([shard, { kind }]) => kind === 'stopped' || this.#returning(shard) === 'opening');
+  /** Why the node may have copies that are needed but do not run: they are yet to open, or a recovery stopped them. */
+  get waitingCopies(): 'opening' | 'stopped' | undefined {
+    if (!this.#isLoaded || [...this.#held.keys()].some((id) => this.#returning(id) === 'opening')) return 'opening';
+    return [...this.#held.values()].some(({ kind }) => kind === 'stopped') ? 'stopped' : undefined;
   }
 
   /** Whether stores are being read. Not while they wait for the registry. */

@@ -247,7 +247,7 @@ export class IncomingCopies {
 
   #describe({ keyspace, cause, count, level, bytes, memoryBytes }: FailedCopy): string {
     if (cause === 'tooLarge' && !this.#space.isBelow(level, bytes))
-      return `the memory has no room for a copy of a shard of keyspace ${keyspace} (${inMiB(memoryBytes)}); delete keys, or give the node more memory (memoryBytes)`;
+      return `the memory has no room for a copy of a shard of keyspace ${keyspace} (${inMiB(memoryBytes)}); give the node more memory (memoryBytes), or delete keys`;
     if (cause === 'tooLarge')
       return `the disk has no room for a copy of a shard of keyspace ${keyspace} (${inMiB(bytes)}); free ${inMiB(this.#space.missingBytes(level, bytes) ?? 0)} or more, or enlarge the disk`;
     const advice =

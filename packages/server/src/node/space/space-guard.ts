@@ -67,7 +67,7 @@ const ASK_VOTERS_MS = 5_000;
 const CATCH_UP_SHARE = 0.1;
 
 const MEMORY_FULL =
-  'the memory for keys is full, so writes are refused where this node leads. Delete keys, or give the node more memory (memoryBytes)';
+  'the memory for keys is full, so writes are refused where this node leads. Give the node more memory (memoryBytes), or delete keys';
 
 const intakeLines: Readonly<Record<IntakeLimit, string>> = {
   nothing: 'paused a replica, because the disk or memory is almost full',

@@ -1,5 +1,6 @@
 /** What each operation counts as. The bytes of a request are valid only at its start, so keys are copied then. */
 import type { Transaction, Operation as TxnStep } from '@kvorum/core/kv/transaction.js';
+import { KvorumError } from '@kvorum/protocol';
 import type { KeyValue, TxnOperationResult } from '../kv-service.js';
 import { type Operation, touched } from '../operation.js';
 import { operations } from '../operations/operations.js';
@@ -17,6 +18,7 @@ type Count<Request, Result> = (
   running: Promise<Result>,
 ) => Promise<Result> | void;
 
+type KeyWrite = { readonly key: Uint8Array; readonly value?: Uint8Array };
 type CountOf<Row> = Row extends Operation<infer Request, infer Result> ? Count<Request, Result> : never;
 
 /** About what an encoded row has besides its key and value. */
@@ -54,7 +56,7 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
       () => read(sender, keyspace),
     );
   },
-  put: (sender, keyspace, { key, value }) => sender.count('write', keyspace, key, 0, key.length + value.length),
+  put: writeKey,
   delete: writeKey,
   increment: writeKey,
   expire: writeKey,
@@ -115,8 +117,19 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
 /** By the name of an operation. The type of `table` has matched each function with its request and result. */
 export const countOperation = table as unknown as Readonly<Record<string, Count<unknown, unknown>>>;
 
-function writeKey(sender: Sender, keyspace: string, { key }: { readonly key: Uint8Array }): void {
-  sender.count('write', keyspace, key, 0, key.length);
+/** Only a write in the sample waits for its result, because that costs a promise. */
+function writeKey(sender: Sender, keyspace: string, { key, value }: KeyWrite, running: Promise<unknown>): void {
+  const bytes = key.length + (value?.length ?? 0);
+  const factor = sender.sample(0, bytes);
+  if (factor === 0) return;
+  const keys = oneKey(key);
+  sender.count('write', keyspace, keys, 0, bytes, factor);
+  running.catch((error: unknown) => lacksRoom(error) && sender.count('refused', keyspace, keys, 0, 0, factor));
+}
+
+/** A quota, a disk or the memory is full. */
+function lacksRoom(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'NO_SPACE';
 }
 
 function readRange<Request>(
@@ -131,7 +144,7 @@ function readRange<Request>(
   return keys;
 }
 
-type StepResult = TxnOperationResult | WholeResult | undefined;
+type StepResult = TxnOperationResult | WholeResult | { readonly kind: 'refused' } | undefined;
 
 interface Branch {
   readonly succeeded: boolean;
@@ -140,7 +153,8 @@ interface Branch {
 
 function countTxn(sender: Sender, keyspace: string, { txn }: { txn: Transaction }, running: Promise<Branch>): void {
   const count = branchCounter(sender, keyspace, txn);
-  running.then(count, () => count(undefined));
+  const refused = (): Branch => ({ succeeded: true, results: txn.success.map(() => ({ kind: 'refused' })) });
+  running.then(count, (error: unknown) => count(lacksRoom(error) ? refused() : undefined));
 }
 
 /**
@@ -174,7 +188,10 @@ function stepCounter(sender: Sender, keyspace: string, step: TxnStep): ((result:
   const factor = sender.sample(0, bytes);
   if (factor === 0) return undefined;
   const key = oneKey(step.key);
-  return () => sender.count('write', keyspace, key, 0, bytes, factor);
+  return (result) => {
+    sender.count('write', keyspace, key, 0, bytes, factor);
+    if (result?.kind === 'refused') sender.count('refused', keyspace, key, 0, 0, factor);
+  };
 }
 
 function keysOfStep({ key, rangeEnd }: Pick<RangeQuery, 'key' | 'rangeEnd'>): Keys {

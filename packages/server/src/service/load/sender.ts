@@ -26,8 +26,8 @@ const RECENT_REQUESTS = 128;
 /** One large read must not make the next requests wait for long. */
 const COST_MAX = 64;
 
-/** `more`: further rows or bytes of a read that is counted already. */
-export type Kind = 'read' | 'write' | 'more';
+/** `more`: further rows or bytes of a read that is counted already. `refused`: such a write has found no room. */
+export type Kind = 'read' | 'write' | 'more' | 'refused';
 
 export interface SenderOwner {
   /** The number of the present one. */
@@ -106,10 +106,12 @@ export class Sender {
   ): void {
     if (factor === 0) return;
     const named = keys instanceof Uint8Array ? oneKey(keys) : keys;
-    const work = (kind === 'more' ? 0 : OPERATION_WORK) + rows * ROW_WORK + bytes;
-    const counts = { reads: kind === 'read' ? 1 : 0, writes: kind === 'write' ? 1 : 0, bytes, refused: 0, work };
+    const isNew = kind === 'read' || kind === 'write';
+    const work = (isNew ? OPERATION_WORK : 0) + rows * ROW_WORK + bytes;
+    const refused = kind === 'refused' ? 1 : 0;
+    const counts = { reads: kind === 'read' ? 1 : 0, writes: kind === 'write' ? 1 : 0, bytes, refused, work };
     this.#owner.add(this.#name, keyspace, named, counts, factor);
-    if (named === undefined || kind === 'more') return;
+    if (named === undefined || !isNew) return;
     this.#isKeyRepeated = named.isOne && named.text === this.#text;
     this.#keyspace = keyspace;
     this.#text = named.text;
