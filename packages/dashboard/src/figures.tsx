@@ -1,4 +1,5 @@
 /** The figures that the overview begins with. */
+import { sizeText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { JSX } from 'preact';
 import type { Cluster } from './cluster.js';
 import { bytes, count, milliseconds } from './format.js';
@@ -17,9 +18,10 @@ export function Figures({
   const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
   const busy = samples.filter(({ requestsPerS }) => requestsPerS > 0);
   const isKnown = samples.length > 0 && problem === undefined;
+  const shards = keyspaces.flatMap((keyspace) => keyspace.shards);
   const figures = {
-    Keys: count(sum(keyspaces.map(({ keys }) => keys))),
-    Size: bytes(sum(keyspaces.map((keyspace) => keyspace.bytes))),
+    Keys: sizeText(shards, count(sum(keyspaces.map(({ keys }) => keys)))),
+    Size: sizeText(shards, bytes(sum(keyspaces.map((keyspace) => keyspace.bytes)))),
     ...(hasHistory && {
       'Requests per second': isKnown && count(sum(samples.map(({ requestsPerS }) => requestsPerS))),
       'Latency, p99': isKnown && busy.length > 0 && milliseconds(Math.max(...busy.map((each) => each.requestP99Ms))),

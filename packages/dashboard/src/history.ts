@@ -4,7 +4,7 @@ import { messageOf, requestJson } from './request.js';
 import type { MemberHistory } from './cluster.js';
 
 const POLL_MS = 5_000;
-const HOUR_MS = 3_600_000;
+export const HOUR_MS = 3_600_000;
 
 interface History {
   readonly nodes: readonly MemberHistory[];
@@ -82,6 +82,7 @@ export function merged(known: readonly MemberHistory[], fetched: readonly Member
       samples: join(before?.samples, now?.samples),
       current: now?.current,
       lines: join(before?.lines, now?.lines),
+      droppedMs: now?.droppedMs,
       error: now?.error,
     };
   });

@@ -1,5 +1,5 @@
 /** The page of one keyspace: its shards and their nodes, its moves, and where a key is. */
-import { cacheText, movesText, quotaText } from '@kvorum/server/internal/cluster/health/words.js';
+import { cacheText, movesText, quotaText, sizeText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { KeyLocation, Rebalance } from '@kvorum/server/internal/membership/keyspace-service.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -57,6 +57,10 @@ export function KeyspacePage({ name, cluster, runner }: Props): JSX.Element {
         {keyspace.splitAtBytes && <p>A shard splits when it exceeds {bytes(keyspace.splitAtBytes)}.</p>}
         {keyspace.quota && <p>{quotaText(keyspace, bytes).join(' ')}</p>}
         {keyspace.cache && <p>{cacheText(keyspace).join(' ')}</p>}
+        <details>
+          <summary>Commands</summary>
+          <pre>{commandsFor(keyspace).join('\n')}</pre>
+        </details>
       </section>
       {keyspace.shards.length > 0 && <Placement keyspace={keyspace} nodes={nodes} />}
       {runner && action && <Confirm {...{ action, nodes, keyspaces, runner }} onClose={() => setAction(undefined)} />}
@@ -72,6 +76,12 @@ function summaryOf({ name, isSharded, shards, wantedReplicas, toleratedFailures 
   if (shards.some(({ hasMajority }) => !hasMajority)) return `${what} Reads and writes fail without a majority.`;
   if (toleratedFailures === 0) return `${what} The next failure of a node can stop ${isSharded ? 'a shard' : 'it'}.`;
   return `${what} ${counted(toleratedFailures, 'node')} may still fail.`;
+}
+
+function commandsFor({ name, isSharded }: KeyspaceInfo): readonly string[] {
+  const split = isSharded ? [`alter ${name} --shards COUNT  # split its shards`] : [];
+  const drop = name === 'default' ? [] : [`drop ${name}  # delete it with all its keys`];
+  return [`alter ${name} --max-bytes SIZE  # set a quota`, ...split, ...drop].map((rest) => `kvorum keyspace ${rest}`);
 }
 
 interface PartProps {
@@ -147,10 +157,10 @@ function nodeIdsOf(shards: readonly ShardInfo[], others: readonly Node[]): reado
   return [...new Set([...holding, ...others.map(({ nodeId }) => nodeId)])].sort((a, b) => a - b);
 }
 
-function whereIs(shard: ShardInfo, { isSharded }: KeyspaceInfo): string {
-  const { level, text } = stateOfShard(shard);
+function whereIs(shard: ShardInfo, keyspace: KeyspaceInfo): string {
+  const { level, text } = stateOfShard(shard, keyspace);
   const leader = shard.leader === null || !shard.hasMajority ? '' : `; node ${shard.leader} leads`;
-  const slots = isSharded ? ` (slots ${slotRange(shard)})` : '';
+  const slots = keyspace.isSharded ? ` (slots ${slotRange(shard)})` : '';
   return `${shard.id}${slots}, on ${named('node', shard.replicas)}${leader}${level === 'ok' ? '' : `; ${text}`}.`;
 }
 
@@ -204,7 +214,7 @@ function NodeTable({ keyspace: { shards }, nodeIds, nodes }: NodeTableProps): JS
             </th>
             <td>{held.length}</td>
             <td>{countOf('leader')}</td>
-            <td>{bytes(held.reduce((sum, shard) => sum + shard.bytes, 0))}</td>
+            <td>{sizeText(held, bytes(held.reduce((sum, shard) => sum + shard.bytes, 0)))}</td>
             <td class={missing > 0 || !isAlive ? 'down' : notes.length > 0 ? 'moving' : 'ok'}>
               {notes.join(', ') || 'ok'}
             </td>
@@ -223,16 +233,16 @@ function ShardTable({ keyspace, chosen }: PartProps & { readonly chosen: ShardIn
   return (
     <Table label="List of shards" columns={columns}>
       {rows.map((shard) => {
-        const { level, text } = stateOfShard(shard);
+        const { level, text } = stateOfShard(shard, keyspace);
         return (
           <tr key={shard.id} aria-current={shard === chosen}>
             <th scope="row">{shard.id}</th>
             {isSharded && <td>{slotRange(shard)}</td>}
             <td>{shard.replicas.join(', ')}</td>
             <td>{(shard.hasMajority && shard.leader) || '–'}</td>
-            <td>{count(shard.keys)}</td>
-            <td>{bytes(shard.bytes)}</td>
-            <td>{bytes(shard.historyBytes)}</td>
+            <td>{sizeText([shard], count(shard.keys))}</td>
+            <td>{sizeText([shard], bytes(shard.bytes))}</td>
+            <td>{sizeText([shard], bytes(shard.historyBytes))}</td>
             <td class={level}>{text}</td>
           </tr>
         );

@@ -1,4 +1,5 @@
 /** What the reports of shards mean for people. Pure. */
+import { fullnessOf } from '@kvorum/server/internal/cluster/health/words.js';
 import type { KeyspaceInfo, ShardInfo } from './cluster.js';
 import { named } from './format.js';
 
@@ -18,15 +19,18 @@ export function stateOfKeyspace(keyspace: KeyspaceInfo): State {
     const part = shards.length === 1 ? '' : ` in ${stopped} of ${shards.length} shards`;
     return { level: 'down', text: `no majority${part}` };
   }
+  const fullness = fullnessOf(keyspace);
+  if (fullness === 'full') return { level: 'down', text: fullness };
   const hurt = hurtOf(shards);
   if (hurt !== undefined) return hurt;
   if (name !== 'default' && shards.some(({ planned }) => planned.length < wantedReplicas))
     return { level: 'degraded', text: 'too few nodes' };
+  if (fullness !== undefined) return { level: 'degraded', text: fullness };
   if (shards.some(({ split }) => split !== undefined)) return { level: 'moving', text: 'splitting' };
   return movesLeft > 0 ? { level: 'moving', text: 'moving' } : { level: 'ok', text: 'ok' };
 }
 
-export function stateOfShard(shard: ShardInfo): State {
+export function stateOfShard(shard: ShardInfo, { quota }: KeyspaceInfo): State {
   const { replicas, planned, leader, hasMajority, split } = shard;
   if (!hasMajority) return { level: 'down', text: 'no majority' };
   const hurt = hurtOf([shard]);
@@ -36,7 +40,8 @@ export function stateOfShard(shard: ShardInfo): State {
   if (arriving.length > 0) return { level: 'moving', text: `moving to ${named('node', arriving)}` };
   const leaving = replicas.filter((nodeId) => !planned.includes(nodeId));
   if (leaving.length > 0) return { level: 'moving', text: `leaving ${named('node', leaving)}` };
-  if (split === undefined) return { level: 'ok', text: 'ok' };
+  const fullness = fullnessOf({ quota, shards: [shard] });
+  if (split === undefined) return { level: fullness ? 'degraded' : 'ok', text: fullness ?? 'ok' };
   if (split.state === 'blocked') return { level: 'degraded', text: `cannot split: ${split.reason}` };
   return { level: 'moving', text: split.state === 'running' ? 'splitting' : 'waits to split' };
 }

@@ -1,4 +1,5 @@
 /** Lists of keyspaces: all on the Keyspaces page, and a few in the overview. */
+import { sizeText, usedText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { KeyspaceInfo } from './cluster.js';
@@ -32,13 +33,11 @@ export function Keyspaces({ keyspaces }: Props): JSX.Element {
         />
       )}
       <KeyspaceTable keyspaces={keyspaces.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()))} />
-      {keyspaces.length === 1 && (
-        <p class="quiet">
-          To spread keys over the nodes: <code>kvorum keyspace create NAME --shards 16</code>
-          <br />
-          For a cache: <code>kvorum keyspace create NAME --max-bytes 1GiB --when-full evict-oldest</code>
-        </p>
-      )}
+      <p class="quiet">
+        To spread keys over the nodes: <code>kvorum keyspace create NAME --shards 16</code>
+        <br />
+        For a cache: <code>kvorum keyspace create NAME --max-bytes 1GiB --when-full evict-oldest</code>
+      </p>
     </section>
   );
 }
@@ -66,16 +65,15 @@ function KeyspaceTable({ keyspaces, hasLinks = true }: Props): JSX.Element {
         const { level, text } = stateOfKeyspace(keyspace);
         return (
           <tr key={name}>
-            <th scope="row">{hasLinks ? <a href={hashOfKeyspace(name)}>{name}</a> : name}</th>
+            <th scope="row" class="keyspace-name">
+              {hasLinks ? <a href={hashOfKeyspace(name)}>{name}</a> : name}
+            </th>
             <td class={level}>{text}</td>
             <td>{keyspace.toleratedFailures}</td>
             <td>{isSharded ? shards.length : '–'}</td>
             <td>{name === 'default' ? 'every node' : keyspace.wantedReplicas}</td>
-            <td>{count(keyspace.keys)}</td>
-            <td>
-              {bytes(keyspace.countedBytes ?? keyspace.bytes)}
-              {keyspace.quota && ` of ${bytes(keyspace.quota.maxBytes)}`}
-            </td>
+            <td>{sizeText(shards, count(keyspace.keys))}</td>
+            <td>{usedText(keyspace, bytes)}</td>
           </tr>
         );
       })}

@@ -1,4 +1,5 @@
 /** The slots of a keyspace as a ring: its shards outside, and within them one track for each node's replicas. */
+import { sizeText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { JSX } from 'preact';
 import type { KeyspaceInfo, ShardInfo } from './cluster.js';
 import { bytes, counted } from './format.js';
@@ -26,6 +27,7 @@ interface Props {
 
 export function Ring({ keyspace, nodeIds, chosen, slot, onChoose }: Props): JSX.Element {
   const { isSharded, shards } = keyspace;
+  const keys = sizeText(shards, counted(keyspace.keys, 'key'));
   const slots = shards.at(-1)?.endSlot ?? 1;
   const top = OUTER - SHARD_WIDTH - 6;
   const width = Math.min(TRACK_WIDTH_MAX, (top - HOLE) / nodeIds.length);
@@ -54,7 +56,7 @@ export function Ring({ keyspace, nodeIds, chosen, slot, onChoose }: Props): JSX.
       })}
       <text y={SHARD_WIDTH / 2 - OUTER}>shard</text>
       {shards.map((shard) => {
-        const { level, text } = stateOfShard(shard);
+        const { level, text } = stateOfShard(shard, keyspace);
         const middle = angleOf((shard.firstSlot + shard.endSlot) / 2);
         const [x, y] = point(middle, OUTER - SHARD_WIDTH / 2);
         return (
@@ -77,9 +79,9 @@ export function Ring({ keyspace, nodeIds, chosen, slot, onChoose }: Props): JSX.
         <path class="pointer" d="M0 -237l-7 -12h14z" transform={`rotate(${(angleOf(slot + 0.5) * 180) / Math.PI})`} />
       )}
       <text class="total" y="-9">
-        {bytes(keyspace.bytes)}
+        {sizeText(shards, bytes(keyspace.bytes))}
       </text>
-      <text y="13">{counted(keyspace.keys, 'key')}</text>
+      <text y="13">{keys === 'unknown' ? 'size' : keys}</text>
     </svg>
   );
 }

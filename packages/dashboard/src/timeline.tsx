@@ -2,11 +2,15 @@
 import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { clockTime } from './format.js';
-import { useHistory } from './history.js';
+import type { MemberHistory } from './cluster.js';
+import { clockTime, named } from './format.js';
+import { HOUR_MS, useHistory } from './history.js';
+
+const LINES_MAX = 500;
 
 export function Timeline(): JSX.Element {
   const [level, setLevel] = useState<'all' | 'warn'>('all');
+  const gaps = gapsOf(useHistory().nodes);
   return (
     <section class="panel">
       <h1>Timeline</h1>
@@ -18,7 +22,8 @@ export function Timeline(): JSX.Element {
         />{' '}
         only warnings and errors
       </label>
-      <Lines limit={500} level={level} />
+      {gaps.length > 0 && <p class="quiet">{gaps.join(' ')}</p>}
+      <Lines limit={LINES_MAX} level={level} />
     </section>
   );
 }
@@ -31,11 +36,13 @@ export function Lines({
   readonly level?: 'all' | 'warn';
 }): JSX.Element {
   const { nodes, problem } = useHistory();
-  const lines = clusterEvents(nodes, Date.now()).filter((line) => level === 'all' || line.level !== 'info');
+  const all = clusterEvents(nodes, Date.now());
+  const lines = all.filter((line) => level === 'all' || line.level !== 'info');
+  const none = all.length === 0 ? 'Nothing in the last hour.' : 'No warnings or errors. The filter hides all events.';
   return (
     <>
       {problem && <p class="danger">{problem}</p>}
-      {lines.length === 0 && !problem && <p>Nothing in the last hour.</p>}
+      {lines.length === 0 && !problem && <p>{nodes.length === 0 ? 'Loading …' : none}</p>}
       <ol class="lines">
         {lines.slice(0, limit).map((line) => (
           <li key={`${line.atMs} ${line.who} ${line.message}`} class={line.level}>
@@ -47,8 +54,21 @@ export function Lines({
           </li>
         ))}
       </ol>
+      {lines.length > limit && limit === LINES_MAX && <p>Older events are not shown.</p>}
     </>
   );
+}
+
+/** What may be missing, because each node keeps only its latest lines, and only in memory. */
+function gapsOf(nodes: readonly MemberHistory[]): readonly string[] {
+  const sinceOf = ({ startedMs, droppedMs }: MemberHistory): number => droppedMs ?? startedMs;
+  const [latest] = nodes.toSorted((a, b) => sinceOf(b) - sinceOf(a));
+  const silent = nodes.flatMap(({ nodeId, error }) => (error === undefined ? [] : nodeId));
+  const gaps =
+    silent.length === 0 ? [] : [`There is no answer from ${named('node', silent)}, so events may be missing.`];
+  if (latest === undefined || sinceOf(latest) < Date.now() - HOUR_MS) return gaps;
+  const why = latest.droppedMs === undefined ? 'started then' : 'had no room for all of them';
+  return [`Events before ${clockTime(sinceOf(latest))} may be missing: node ${latest.nodeId} ${why}.`, ...gaps];
 }
 
 function detailsOf(fields: Readonly<Record<string, string>>): string {
