@@ -62,7 +62,7 @@ const verbs: readonly Verb[] = [
     name: 'leave',
     summary: 'remove a running node gracefully and permanently',
     description:
-      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles and its replicas of keyspaces. It is refused if one of them would become full. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
+      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles and its replicas of keyspaces. It is refused if one of them would become more than 90 % full. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
     isNodeOptional: true,
     drains: true,
     done: (node) => `${node} has left`,

@@ -258,7 +258,7 @@ export const warningTable = {
     "A node's options lack the gossip key in use, or cannot be read.",
     '[Add the key](security.md#gossip-keys).',
   ],
-  UNKNOWN: ['A problem without a code. Nodes no longer report it.', 'Read the text in `kvorum health`.'],
+  UNKNOWN: ['A problem without a code.', 'Read the text in `kvorum health`.'],
 } as const satisfies Readonly<Record<string, Row>>;
 
 export type WarningCode = keyof typeof warningTable;
