@@ -5,11 +5,12 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import { parseJson } from '../parse-json.js';
 
-/** The ports of node 1. Missing in files of older versions. */
+/** The ports of node 1 and of the dashboard. Missing in files of older versions. */
 const ports = {
   port: z.number().int().optional(),
   peerPort: z.number().int().optional(),
   gossipPort: z.number().int().optional(),
+  dashboardPort: z.number().int().min(0).max(65_535).optional(),
 };
 const saved = z.discriminatedUnion('format', [
   /** Older versions had a fixed set of nodes. */

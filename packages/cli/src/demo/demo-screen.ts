@@ -122,8 +122,8 @@ export class DemoScreen {
 
   event(event: DemoEvent): void {
     if (this.#options.isJson) printJson(this.#output, { time: new Date().toISOString(), ...event });
-    // The table already shows the roles of the first nodes.
-    else if (this.#isReady || event.event !== 'member') this.#stamped(describeEvent(event));
+    // The table already shows the roles of the first nodes, and a demo ends if no node can start.
+    else if (this.#isReady || !['member', 'allDown'].includes(event.event)) this.#stamped(describeEvent(event));
   }
 
   /** Prints a message about the demo itself. */

@@ -2,6 +2,7 @@
 import { CommandError } from '../command-error.js';
 import { readSavedDemo, type SavedDemo, saveDemo } from './demo-directory.js';
 import {
+  DASHBOARD_PORT_DEFAULT,
   defaultPorts,
   type DemoOptions,
   DEMO_NODES_MAX,
@@ -36,6 +37,8 @@ export class DemoSetup {
   #isFounded: boolean;
   /** Whether the ports are those of the last run. */
   readonly hasLastPorts: boolean;
+  /** 0 for any free port. */
+  dashboardPort = 0;
 
   private constructor(options: DemoOptions, nodeIds: readonly number[], isFounded: boolean, hasLastPorts: boolean) {
     this.#options = options;
@@ -60,7 +63,10 @@ export class DemoSetup {
     const nodeIds = savedIds ?? firstNodeIds(count);
     requirePorts(options, nodeIds.length);
     const isFounded = saved !== undefined && (saved.format === 1 || saved.isFounded);
-    return new DemoSetup(options, nodeIds, isFounded, request.port === undefined && last?.port !== undefined);
+    const setup = new DemoSetup(options, nodeIds, isFounded, request.port === undefined && last?.port !== undefined);
+    if (ports.port === DEMO_PORT_DEFAULT) setup.dashboardPort = DASHBOARD_PORT_DEFAULT;
+    else if (ports.port === last?.port) setup.dashboardPort = last.dashboardPort ?? 0;
+    return setup;
   }
 
   /** The places of the nodes that will run. */
@@ -90,7 +96,7 @@ export class DemoSetup {
   async save(): Promise<void> {
     const nodes = this.places.length;
     const nodeIds = this.#places.map(({ nodeId }) => nodeId);
-    const { dir, ...ports } = this.#options;
+    const { dir, ...ports } = { ...this.#options, dashboardPort: this.dashboardPort };
     await saveDemo(
       dir,
       this.isFixed

@@ -126,6 +126,26 @@ test('printed commands work if any node is down, and if too many are, the error 
   assert.deepEqual([code, JSON.parse(out).nodes.length], [0, 2], out);
 });
 
+test('a demo adds one node at a time, says how to start its nodes, and keeps the port of its dashboard', async (context) => {
+  const { dir, port, args } = await demoArgs();
+  const demo = startDemo(context, [...args, '--nodes', '1']);
+  const [, dashboard] = await demo.printed(/Dashboard: (\S+)\n/);
+  const adds = await Promise.all([1, 2].map(() => run(['demo', 'add', '--dir', dir])));
+  assert.deepEqual(adds.map(({ out, err }) => out + err).sort(), [
+    'kvorum: another node is being added; wait until it has joined\n',
+    `node 2 joined, at http://127.0.0.1:${port + 1}\n`,
+  ]);
+  assert.match((await run(['demo', 'add', '--dir', dir])).out, /^node 3 joined/);
+  for (const node of ['1', '2', '3']) await run(['demo', 'kill', node, '--dir', dir]);
+  const [, line = ''] = await demo.printed(/node 3 was killed\n\S+ {2}all nodes are down\. .*: kvorum (.*)\n/);
+  assert.equal((await run(line.split(' '))).code, 0);
+  signalGroup(demo.pid, 'SIGINT');
+  await demo.ended;
+  assert.equal(demo.out().match(/all nodes are down/g)?.length, 1);
+  const next = startDemo(context, ['--dir', dir]);
+  assert.equal((await next.printed(/Dashboard: (\S+)\n/))[1], dashboard);
+});
+
 test('the directory of an earlier version still works with its fixed nodes, and says so', async (context) => {
   const { dir, port, args } = await demoArgs();
   await mkdir(dir);

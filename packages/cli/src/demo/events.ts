@@ -8,6 +8,7 @@ export type DemoEvent =
   | { readonly event: 'ended'; readonly node: number; readonly exitCode: number | undefined; readonly message: string }
   | { readonly event: 'leader'; readonly node: number; readonly term: number }
   | { readonly event: 'noLeader' }
+  | { readonly event: 'allDown'; readonly startCommand: string }
   | { readonly event: 'caughtUp'; readonly node: number }
   /** The node joined the cluster or has another role; `none`: it was removed. */
   | { readonly event: 'member'; readonly node: number; readonly membership: Membership }
@@ -30,6 +31,8 @@ export function describeEvent(event: DemoEvent): string {
       return `node ${event.node} is leader (term ${event.term})`;
     case 'noLeader':
       return 'no leader';
+    case 'allDown':
+      return `all nodes are down. Start them in another terminal, in this folder: ${event.startCommand}`;
     case 'caughtUp':
       return `node ${event.node} caught up`;
     case 'member':

@@ -4,7 +4,7 @@ import { oddUpTo } from '@kvorum/server/options/voters.js';
 
 /** The default HTTP port of node 1. */
 export const DEMO_PORT_DEFAULT = 30_080;
-/** The port of the dashboard of a demo on the default ports. Others take any free port. */
+/** The port of the dashboard of a demo on the default ports. Others take any free port, and keep it. */
 export const DASHBOARD_PORT_DEFAULT = 30_079;
 /** Default distance from HTTP ports to peer ports, and from peer ports to gossip ports. */
 const PORT_DISTANCE = 1000;

@@ -8,7 +8,7 @@ import { type ControlDone, type ControlRequest, listenControl } from './control.
 import { DashboardRelay } from './dashboard-relay.js';
 import { removeDemoData } from './demo-directory.js';
 import { DemoKeyspace } from './demo-keyspace.js';
-import { DASHBOARD_PORT_DEFAULT, DEMO_PORT_DEFAULT, type NodePlace } from './plan.js';
+import type { NodePlace } from './plan.js';
 import { type DemoRequest, DemoSetup } from './demo-setup.js';
 import { demoCommandLine, DemoScreen } from './demo-screen.js';
 import { requireFreePorts } from './ports.js';
@@ -30,6 +30,8 @@ interface RunningDemo {
   readonly setup: DemoSetup;
   readonly supervisor: Supervisor;
   readonly onAdded: (place: NodePlace) => void;
+  /** Two new nodes at once would get the same place. */
+  isAdding?: boolean;
 }
 
 /** Runs until a signal. Resolves with the exit code. */
@@ -101,7 +103,9 @@ async function follow(
     }
     if (isStarted) {
       await setup.founded();
-      const dashboard = await relay.listen(places[0]?.port === DEMO_PORT_DEFAULT ? DASHBOARD_PORT_DEFAULT : 0);
+      const dashboard = await relay.listen(setup.dashboardPort);
+      setup.dashboardPort = Number(new URL(dashboard).port);
+      await setup.save();
       screen.ready(supervisor.nodes, dashboard);
       if (!isFixed) void keyspace.prepare(places);
     }
@@ -122,7 +126,12 @@ async function execute(demo: RunningDemo | undefined, { command, node }: Control
   if (demo === undefined)
     throw new CommandError('failed', 'the demo is still starting; try again in a moment', { code: 'STARTING' });
   const { supervisor } = demo;
-  if (command === 'add') return add(demo);
+  if (command === 'add') {
+    if (demo.isAdding)
+      throw new CommandError('failed', 'another node is being added; wait until it has joined', { code: 'STARTING' });
+    demo.isAdding = true;
+    return add(demo).finally(() => (demo.isAdding = false));
+  }
   if (node === undefined && command === 'start') return startAll(supervisor);
   if (node === undefined) throw new CommandError('usage', 'NODE is missing: add the number of a node, or "leader"');
   const id = node === 'leader' ? await supervisor.requireLeader() : node;

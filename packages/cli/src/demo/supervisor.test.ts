@@ -68,6 +68,7 @@ test('a node is always reported with its current id', async (t) => {
     'node 5 has joined again as node 7',
     'node 7 started',
     'node 7 ended: it was removed from the cluster',
+    // Not followed by the advice to start the nodes, because the demo ends.
     'node 1 stopped',
   ]);
 });

@@ -256,6 +256,8 @@ export class Supervisor {
     slot.role = how === 'ended' ? 'down' : how;
     this.#observer.nodeEnded(node);
     this.#deps.onEvent(how === 'ended' ? { event: how, node, exitCode, message } : { event: how, node });
+    if (this.#isClosing || this.#slots.some(({ process }) => process !== undefined)) return;
+    this.#deps.onEvent({ event: 'allDown', startCommand: this.#deps.startCommand });
   }
 
   /** Polls all nodes, again and again. */
