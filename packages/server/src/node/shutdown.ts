@@ -73,7 +73,8 @@ async function closeInOrder(node: RunningNode): Promise<void> {
 /** Writes nothing. The first cause is reported, so later failures are ignored. */
 async function closeAtOnce(node: RunningNode): Promise<void> {
   const { loop, served, membership, ports, replicas, sockets, storage } = node;
-  loop.end('failed');
+  // A removal is no error.
+  loop.end(node.lifecycle.failure?.kind === 'removed' ? 'stopping' : 'failed');
   node.rights.close();
   node.passwords.close();
   const steps = replicas.close();
