@@ -31,6 +31,7 @@ export interface SelfPart {
   readonly wantedVoters: number;
   /** Used until there is a registry. */
   readonly firstSettings: SettingFields;
+  readonly deadNodeGraceMs: number;
   /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
   /** Then every request needs the system shard. */

@@ -122,7 +122,7 @@ export class NodeClusterService implements ClusterService {
     const waiting = waitingForRoom(planned);
     const room = { waiting: waiting.map(({ row }) => row.id), warnings: roomWarnings(planned, waiting, reports) };
     const shards = { votes, areRightsOn: this.#parts.self.areRightsOn(), room };
-    const diagnosis = diagnose(view, answers, placed, shards);
+    const diagnosis = diagnose(view, answers, placed, shards, this.#parts.self.deadNodeGraceMs);
     const isOld = lacksShards(this.#parts.self.nodeId, registry.placement, reports);
     const health = { ...(isOld ? withoutTolerance(diagnosis) : diagnosis), suggestions };
     return { health, reports, placement: registry.placement };

@@ -32,6 +32,7 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       ...{ nodeId, incarnation, clusterId, epoch, clusterName: options.clusterName, stats },
       wantedVoters: firstWantedVoters(data, options),
       firstSettings: firstSettings(data),
+      deadNodeGraceMs: options.deadNodeGraceMs,
       hasRegistry: () => directory.hasRegistry,
       areRightsOn: deps.areRightsOn,
       history: (sinceMs) => telemetry.since(sinceMs),

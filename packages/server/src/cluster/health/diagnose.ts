@@ -49,8 +49,9 @@ export function diagnose(
   answers: ReadonlyMap<number, NodeAnswer>,
   placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
   { votes, areRightsOn, room }: ServingShards = { votes: [], areRightsOn: false },
+  graceMs?: number,
 ): Diagnosis {
-  const situation = situationOf(view, answers, votes, neededNodes(placed.keyspaces, votes));
+  const situation = { ...situationOf(view, answers, votes, neededNodes(placed.keyspaces, votes)), graceMs };
   const { nodes, voters, hasQuorum, hasLeader } = situation;
   const stoppedSystem = votes.find((each) => each.shard === SYSTEM_SHARD && !hasMajority(each));
   const lacksRights = areRightsOn && stoppedSystem !== undefined;

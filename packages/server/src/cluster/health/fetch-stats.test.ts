@@ -15,6 +15,7 @@ const self = {
   ...identity,
   wantedVoters: 3,
   firstSettings: {},
+  deadNodeGraceMs: 600_000,
   areRightsOn: () => false,
   hasRegistry: () => true,
   stats: () => assert.fail(),

@@ -60,13 +60,15 @@ export interface Situation {
   readonly spares: readonly Seen[];
   /** Nodes that a new cluster waits for; undefined once it has started. */
   readonly awaited: readonly AwaitedNode[] | undefined;
+  /** The option `deadNodeGraceMs` of the node that was asked. */
+  readonly graceMs?: number | undefined;
 }
 
 export function nodeWarnings(situation: Situation): readonly Warning[] {
   return rules.flatMap((rule) => rule(situation));
 }
 
-const AFTER_GRACE = 'after deadNodeGraceMs (10 minutes by default)';
+const afterGrace = (ms?: number): string => `after deadNodeGraceMs (${ms ? roughTime(ms) : '10 minutes by default'})`;
 const ADD_NODE = 'start a node with --join and an empty data directory';
 
 type Rule = (situation: Situation) => readonly Warning[];
@@ -116,7 +118,7 @@ const rules: readonly Rule[] = [
       `no quorum: ${count}.${ask}${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
     );
   },
-  function awayNodes({ nodes, hasQuorum, spares, awaited }) {
+  function awayNodes({ nodes, hasQuorum, spares, awaited, graceMs }) {
     if (awaited !== undefined) return [];
     return nodes.filter(isAway).flatMap((node) => {
       if (isTooOld(node, nodes)) return [];
@@ -124,7 +126,7 @@ const rules: readonly Rule[] = [
         return warnOf(node, 'NODE_STARTING', `${nameOf(node)} is starting: wait a moment`);
       if (node.state === 'lost') return [];
       if (node.absence === 'gone') {
-        const advice = hasQuorum ? wayOut(node, nodes) : 'Without a quorum, it cannot be replaced or removed';
+        const advice = hasQuorum ? wayOut(node, nodes, graceMs) : 'Without a quorum, it cannot be replaced or removed';
         return warnOf(node, 'NODE_GONE', `${nameOf(node)} is gone: ${node.health.error}. ${advice}`);
       }
       if (node.absence === 'untrusted') {
@@ -160,7 +162,7 @@ const rules: readonly Rule[] = [
         return warnOf(
           node,
           'NODE_DOWN',
-          `${what}: start it. If it stays down, ${nameOf(spare)} becomes a voter in its place ${AFTER_GRACE}`,
+          `${what}: start it. If it stays down, ${nameOf(spare)} becomes a voter in its place ${afterGrace(graceMs)}`,
         );
       if (pinned === undefined)
         return warnOf(node, 'NODE_DOWN', `${what}, and no learner can replace it: start it, ${newNode(node)}`);
@@ -346,14 +348,14 @@ function howToRecover(survivors: readonly Seen[]): string {
 }
 
 /** What happens to a member that will never answer again. */
-function wayOut({ nodeId, membership, isNeeded }: Seen, nodes: readonly Seen[]): string {
+function wayOut({ nodeId, membership, isNeeded }: Seen, nodes: readonly Seen[], graceMs?: number): string {
   if (isNeeded) return 'A stopped shard needs its data: if its data directory still exists, start a node with it';
   const successor = nodes.find((node) => node.replaces === nodeId && node.pin !== 'learner' && !isAway(node));
   if (successor !== undefined)
     return `The cluster is replacing node ${nodeId}; kvorum rebalance shows the progress. If that has not begun after a minute: kvorum remove ${nodeId}`;
   if (membership !== 'voter') return `Remove node ${nodeId} from the cluster: kvorum remove ${nodeId}`;
   if (nodes.some(isSpare))
-    return `A learner takes the place of node ${nodeId} ${AFTER_GRACE}; to do that at once: kvorum remove ${nodeId}`;
+    return `A learner takes the place of node ${nodeId} ${afterGrace(graceMs)}; to do that at once: kvorum remove ${nodeId}`;
   const comes = nodes.find((node) => isFreeLearner(node) && !isAway(node));
   if (comes !== undefined)
     return `The cluster replaces node ${nodeId} with ${nameOf(comes)}, which has to catch up first; there is nothing to do`;

@@ -102,6 +102,7 @@ export class FakeCluster {
         epoch: 1,
         wantedVoters: this.wantedVoters ?? this.confState.voters.length,
         firstSettings: {},
+        deadNodeGraceMs: 600_000,
         hasRegistry: () => this.hasRegistry,
         areRightsOn: () => false,
         stats: () => this.#stats(nodeId),
