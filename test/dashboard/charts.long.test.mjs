@@ -110,6 +110,27 @@ test('charts show their current values, and no latency without requests', { skip
   assert.deepEqual(await page.locator('figure .legend').allTextContents(), ['now 5 0', 'now 7 ms']);
 });
 
+test('a node keeps its colour when another is removed, and a removed one has no current value', { skip }, async (t) => {
+  const page = await newPage(t);
+  const samples = [20_000, 10_000].map((agoMs) => ({ atMs: Date.now() - agoMs, requestsPerS: 5 }));
+  let ids;
+  await page.route('**/cluster/history*', (route) =>
+    route.fulfill({ json: { nodes: ids.map((nodeId) => ({ nodeId, startedMs: 1, samples, lines: [] })) } }),
+  );
+  const coloursOf = async (...nodeIds) => {
+    ids = nodeIds;
+    await page.goto('about:blank');
+    await page.goto(`http://${node.clientAddress}/ui/#charts`);
+    await page.locator('canvas').waitFor();
+    return page.locator('figure .legend i').evaluateAll((all) => all.map(({ style }) => style.background));
+  };
+  const three = await coloursOf(1, 2, 3);
+  assert.deepEqual(await coloursOf(2, 3), three.slice(1));
+  assert.equal(new Set(await coloursOf(1, 2, 8)).size, 3);
+  ids = [1, 2];
+  await page.locator('figure .legend', { hasText: /^now 5 5$/ }).waitFor();
+});
+
 test('axes show round byte sizes, integer entry counts, and unclipped time labels', { skip }, async (t) => {
   const page = await openCharts(t, [{ requestP99Ms: 1_400, behindEntries: 0, diskBytes: 40_000_000 }]);
   await page.waitForFunction(

@@ -69,9 +69,9 @@ test('the leader is killed under load, restarted, and becomes leader again, all 
   await press(page, `Stop node ${last}`);
   const dialog = page.getByRole('dialog');
   await dialog.getByText(`1 of 3 voters would work, and 2 are needed; node ${leader} does not answer`).waitFor();
-  assert.ok(await dialog.getByRole('button', { name: 'Stop' }).isDisabled());
+  assert.ok(await dialog.getByRole('button', { name: 'Stop' }).evaluate(({ disabled }) => disabled));
   await dialog.getByRole('textbox').fill(`node ${last}`);
-  assert.ok(await dialog.getByRole('button', { name: 'Stop' }).isEnabled());
+  await dialog.getByRole('button', { name: 'Stop' }).click({ trial: true });
   await dialog.getByRole('button', { name: 'Cancel' }).click();
 
   await act(page, 'Start', leader);
@@ -114,7 +114,12 @@ test('on Kubernetes, the dialog says that the pod comes back, and Remove sends r
   await page.route('**/cluster/can-stop?*', (route) => route.abort());
   await press(page, 'Kill node 2');
   await page.getByText('It is not known whether node 2 can stop').waitFor();
-  assert.ok(await page.getByRole('dialog').getByRole('button', { name: 'Kill' }).isDisabled());
+  assert.ok(
+    await page
+      .getByRole('dialog')
+      .getByRole('button', { name: 'Kill' })
+      .evaluate(({ disabled }) => disabled),
+  );
   assert.match(await page.getByRole('dialog').textContent(), /as in a crash\. Kubernetes starts its pod again\./);
   await page.getByRole('dialog').getByRole('button', { name: 'Cancel' }).click();
   await act(page, 'Remove', 3);

@@ -6,10 +6,11 @@ import { test } from 'node:test';
 import { answerStop } from '../../packages/server/dist/cluster/health/can-stop.js';
 import { diagnose } from '../../packages/server/dist/cluster/health/diagnose.js';
 import { nameOf } from '../../packages/server/dist/cluster/health/words.js';
-import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
+import { fakeHealth } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { requireSoon } from '../lib/until.mjs';
 import { newPage, node, press, skip, useNode } from './browser.mjs';
+import { openThreeNodes } from './three-nodes.mjs';
 
 let actions = 0;
 const act = async () => void (actions += 1);
@@ -42,18 +43,7 @@ test('a page from another origin cannot change the cluster', { skip }, async (t)
   assert.deepEqual(await tryAt(`http://${node.clientAddress}/ui/`), { actions: 1, counter: '1' });
 });
 
-/** Opens the overview with three fake nodes, the first as leader. Changes to the returned data appear on the page. */
-async function openThreeNodes(t) {
-  const page = await newPage(t);
-  const members = [1, 2, 3].map((nodeId) => fakeMember(nodeId, { isLeader: nodeId === 1, clientAddress: '' }));
-  const health = { ...(await node.cluster.health()), nodes: [1, 2, 3].map((nodeId) => fakeHealth(nodeId)) };
-  await page.route('**/cluster/live', (route) => {
-    const body = `retry: 500\nevent: cluster\ndata: ${JSON.stringify({ members, health })}\n\n`;
-    return route.fulfill({ contentType: 'text/event-stream', body });
-  });
-  await page.goto(`http://${node.clientAddress}/ui/`);
-  return { page, members, health };
-}
+const refusal = { status: 503, json: { error: { code: 'UNAVAILABLE', message: 'no quorum', mayHaveHappened: false } } };
 
 /** Confirms the removal of node 3, and returns a function that makes it fail. */
 async function beginRemoval(page) {
@@ -63,7 +53,7 @@ async function beginRemoval(page) {
   await press(page, 'Remove node 3');
   await press(page, 'Remove');
   const route = await held;
-  return () => route.fulfill({ status: 503, body: 'no quorum' });
+  return () => route.fulfill(refusal);
 }
 
 const failureOn = (page) => page.getByRole('alert').getByText('“Remove node 3” failed: no quorum');
@@ -128,11 +118,11 @@ test('no node can be added without a leader, even from an open dialog', { skip }
   const { page, members, health } = await openThreeNodes(t);
   await press(page, 'Add a node');
   const add = page.getByRole('dialog').getByRole('button', { name: 'Add a node' });
-  assert.ok(await add.isEnabled());
+  await add.click({ trial: true });
   members[0].isLeader = false;
   health.status = 'down';
   await page.getByRole('dialog').getByText('The cluster has changed').waitFor();
-  assert.ok(await add.isDisabled());
+  assert.ok(await add.evaluate(({ disabled }) => disabled));
   await press(page, 'Close');
   await page.getByRole('dialog').waitFor({ state: 'hidden' });
   assert.ok(await page.getByRole('button', { name: 'Add a node' }).isDisabled());
@@ -151,31 +141,36 @@ test('a removal that fails after its pod has stopped says why', { skip }, async 
   await page.route('**/cluster/retire?*', async (route) => {
     health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
     await page.locator('.card.away').waitFor();
-    await route.fulfill({ status: 503, body: 'no quorum' });
+    await route.fulfill(refusal);
   });
   await page.getByRole('button', { name: 'Remove node 3' }).press('Enter');
   const remove = page.getByRole('dialog').getByRole('button', { name: 'Remove' });
   await remove.click();
   await page.getByRole('dialog').getByText('no quorum').waitFor();
-  assert.ok(await remove.isDisabled());
+  assert.ok(await remove.evaluate(({ disabled }) => disabled));
 });
 
-test('the dialog of a removal says what can-stop says, also when all nodes answer', { skip }, async (t) => {
+test('the dialog of Stop says what can-stop says, also when all nodes answer; that of Remove does not', {
+  skip,
+}, async (t) => {
   const { page } = await openThreeNodes(t);
   const voters = [1, 2, 3];
   const shard = { shard: 1, keyspace: 'default', voters, votersOutgoing: [], votersNext: voters, faults: new Map() };
   await page.route('**/cluster/can-stop?nodes=3', (route) =>
     route.fulfill({ json: answerStop({ serving: [shard], loading: [] }, new Map(), [3], false) }),
   );
-  await press(page, 'Remove node 3');
+  await press(page, 'Stop node 3');
   const dialog = page.getByRole('dialog');
   await dialog.getByText('You can stop node 3: every shard keeps a working majority.').waitFor();
   shard.brokenLinks = [[1, 2]];
   await dialog.getByText('no voter would reach a majority; nodes 1 and 2 have no connection').waitFor();
   shard.faults.set(2, 'hung');
   await dialog.getByText('1 of 3 voters would work, and 2 are needed; node 2 has a disk that hangs').waitFor();
+  await press(page, 'Cancel');
+  await press(page, 'Remove node 3');
+  assert.doesNotMatch(await dialog.textContent(), /Asking|Until|stop node/);
   // A removal may be the repair, and the cluster refuses one that does harm.
-  assert.ok(await dialog.getByRole('button', { name: 'Remove' }).isEnabled());
+  await dialog.getByRole('button', { name: 'Remove' }).click({ trial: true });
 });
 
 test('a node whose disk hangs says so on its card and in the diagram, until the disk answers', { skip }, async (t) => {
@@ -261,4 +256,19 @@ test('the page on the ops port offers no unavailable features', { skip }, async 
   await page.getByText('read-only').waitFor();
   await page.locator('.badge.leader').waitFor();
   assert.deepEqual(await page.locator('button, nav a').allTextContents(), ['Overview (read-only)']);
+  await page.evaluate(() => (location.hash = 'charts'));
+  await page.reload();
+  await page.locator('.badge.leader').waitFor();
+});
+
+test('the page on the ops port does not move to the client port of another node', { skip }, async (t) => {
+  const { page, members } = await openThreeNodes(t, { address: opsAddress });
+  let probes = 0;
+  await page.route('**/livez', (route) => route.fulfill({ body: 'ok' }).then(() => (probes += 1)));
+  members[1].clientAddress = 'node2.test:2379';
+  await page.locator('.card').getByText('node2.test:2379').waitFor();
+  await page.route('**/cluster/live', (route) => route.abort());
+  await requireSoon(() => probes > 2, 'a second search', { timeoutMs: 30_000 });
+  assert.equal(new URL(page.url()).host, opsAddress);
+  assert.equal(await page.getByRole('link', { name: 'Open another node' }).count(), 0);
 });

@@ -51,6 +51,17 @@ test('every page works with a screen reader and on a phone, and nothing is cut o
   }
 });
 
+test('another page begins at its top', { skip }, async (t) => {
+  const page = await open(t, { width: 375 });
+  await page.locator('.picture').waitFor();
+  await page.evaluate(() => (document.body.style.minHeight = '5000px'));
+  for (const hash of ['keyspaces', 'keyspaces?keyspace=users']) {
+    await page.evaluate(() => scrollTo(0, 1_000));
+    await page.evaluate((to) => (location.hash = to), hash);
+    await page.waitForFunction(() => scrollY === 0);
+  }
+});
+
 test('a chart shows the values under the pointer', { skip }, async (t) => {
   const page = await open(t, { path: '#charts' });
   const chart = page.locator('figure').first();

@@ -38,6 +38,16 @@ const rows: readonly ChartRow[] = [
 /** Chosen to be distinguishable with colour blindness, and visible in both themes. */
 const colours = ['#1495a5', '#d1495b', '#c07f00', '#7383e0', '#4f9a5e', '#a86ab5', '#d9679f'];
 
+/** By the id of each node, so that it stays when another node goes. A colour that is taken gives way to a free one. */
+function coloursOf(nodes: readonly MemberHistory[]): readonly string[] {
+  const taken: string[] = [];
+  for (const { nodeId } of nodes) {
+    const own = colours[(nodeId - 1) % colours.length] ?? MARK_COLOUR;
+    taken.push([own, ...colours].find((colour) => !taken.includes(colour)) ?? own);
+  }
+  return taken;
+}
+
 /**
  * In rising importance, with their sizes in pixels. Only leader changes cross the data; the others are ticks at the
  * top. They are grey, because colours stand for nodes.
@@ -81,7 +91,7 @@ export function Charts(): JSX.Element {
       <p class="legend">
         {nodes.map(({ nodeId }, at) => (
           <span key={nodeId}>
-            <Colour at={at} /> node {nodeId}
+            <i style={{ background: coloursOf(nodes)[at] }} /> node {nodeId}
           </span>
         ))}
         {Object.values(markKinds).map(({ title, width, height }) => (
@@ -97,10 +107,6 @@ export function Charts(): JSX.Element {
       </div>
     </>
   );
-}
-
-function Colour({ at }: { readonly at: number }): JSX.Element {
-  return <i style={{ background: colours[at % colours.length] }} />;
 }
 
 /** The data under the pointer. */
@@ -159,7 +165,8 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
   useEffect(() => plot.current?.setData(dataOf(row, nodes)), [nodes]);
   const current = useMemo(() => {
     const [, ...series] = dataOf(row, nodes);
-    return series.map((values, at) => (nodes[at]?.error ? null : [...values].findLast((value) => value !== undefined)));
+    // A node that is down or removed has no start.
+    return series.map((all, at) => (nodes[at]?.startedMs ? [...all].findLast((value) => value !== undefined) : null));
   }, [nodes]);
   return (
     <figure class="panel">
@@ -170,7 +177,7 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
         {(hovered?.values ?? current).map((value, at) =>
           typeof value === 'number' ? (
             <span key={at}>
-              <Colour at={at} /> {row.show(value)}
+              <i style={{ background: coloursOf(nodes)[at] }} /> {row.show(value)}
             </span>
           ) : null,
         )}
@@ -213,7 +220,7 @@ function optionsOf(
       { ...axis, ...(steps && { incrs: steps }), size: 68, values: (_, values) => values.map(show) },
     ],
     scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
-    series: [{}, ...nodes.map((_, at) => ({ stroke: colours[at % colours.length] ?? color, width: 1.5 }))],
+    series: [{}, ...coloursOf(nodes).map((stroke) => ({ stroke, width: 1.5 }))],
     hooks: { draw: [(plot) => drawMarks(plot, marks())], setCursor: [(plot) => onHover(valuesAt(plot, marks()))] },
   };
 }

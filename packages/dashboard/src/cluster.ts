@@ -8,7 +8,8 @@ import type {
   NodeHealth,
 } from '@kvorum/server/internal/membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '@kvorum/server/internal/membership/keyspace-service.js';
-import { followStream } from './stream.js';
+import { requestJson } from './request.js';
+import { followStream, sleep } from './stream.js';
 
 export type { KeyspaceInfo, MemberHistory, NodeHealth, ShardInfo };
 
@@ -47,6 +48,10 @@ export interface LiveState {
 const IDLE_TIMEOUT_MS = 3_500;
 const TAKE_OVER_MS = 2_000;
 const PROBE_MS = 1_000;
+/** A node that is stopping still answers while it hands over its shards, for up to one election timeout. */
+const STOPPING_MS = 2_000;
+/** How long the page looks whether a node is gone. */
+const GONE_MS = 5_000;
 
 /** Calls `listener` on every change. Returns a function that unsubscribes. */
 export function followCluster(listener: (state: LiveState) => void): () => void {
@@ -63,11 +68,12 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
   };
   const noAnswer = `${location.host} does not answer`;
   const onIdle = async (timer: typeof idleTimer): Promise<void> => {
+    change({ problem: state.problem ?? noAnswer });
     const [found, isBack] = await Promise.all([findOther(state.cluster), answersAgain()]);
     const other = isBack ? undefined : found;
     // An update arrived during the search.
     if (idleTimer !== timer) return;
-    change({ problem: state.problem ?? noAnswer, other });
+    change({ other });
     resetIdleTimer();
   };
   const stop = shareStream(
@@ -140,18 +146,30 @@ async function answersAgain(): Promise<boolean> {
 
 const loopback = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\]):(\d+)$/;
 
-/** Returns the dashboard URL of another reachable node. */
+/** Whether the cluster soon reports that the node does not answer. Without a report, the network may be the cause. */
+export async function isSeenGone(node: Node): Promise<boolean> {
+  for (const signal = AbortSignal.timeout(GONE_MS); !signal.aborted; await sleep(PROBE_MS)) {
+    const health = await requestJson<ClusterHealth>('/cluster/health', { signal }).catch(() => undefined);
+    if (health?.nodes.some(({ nodeId, error }) => nodeId === node.nodeId && error !== undefined)) return true;
+  }
+  return false;
+}
+
+/** Returns the dashboard URL of another node that answers, and is neither stopping nor leaving. */
 async function findOther(cluster: Cluster | undefined): Promise<string | undefined> {
   const nodes = cluster === undefined ? [] : nodesOf(cluster);
-  const addresses = nodes.filter(({ isAlive }) => isAlive).map(({ clientAddress }) => clientAddress);
+  const addresses = nodes.filter((node) => node.isAlive && node.state === 'active').map((node) => node.clientAddress);
   // Behind a tunnel, a port of this machine can belong to another program, which would get the cookie.
   const isDirect = nodes.some(({ clientAddress }) => loopback.exec(clientAddress)?.[1] === location.port);
   const probes = addresses
     .filter((address) => address !== '' && address !== location.host && (isDirect || !loopback.test(address)))
     .map(async (address) => {
-      const signal = AbortSignal.timeout(PROBE_MS);
-      // A `no-cors` response is opaque, but any response shows that the node is up.
-      await fetch(`${location.protocol}//${address}/livez`, { mode: 'no-cors', cache: 'no-store', signal });
+      for (const waitMs of [0, STOPPING_MS]) {
+        await sleep(waitMs);
+        const signal = AbortSignal.timeout(PROBE_MS);
+        // A `no-cors` response is opaque, but any response shows that the node is up.
+        await fetch(`${location.protocol}//${address}/livez`, { mode: 'no-cors', cache: 'no-store', signal });
+      }
       return `${location.protocol}//${address}/ui/`;
     });
   return Promise.any(probes).catch(() => undefined);

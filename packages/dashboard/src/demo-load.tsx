@@ -1,11 +1,13 @@
 /** The load of a demo: the page writes numbered keys, and reads all of them back to show that none is lost. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { ActionButton } from './action.js';
 import { FigureList } from './figures.js';
 import { count, milliseconds } from './format.js';
 import { endOf } from './key.js';
 import { may, type Me } from './me.js';
 import { messageOf, request, requestRows } from './request.js';
+import { sleep } from './stream.js';
 
 /** Its shards have leaders on all nodes, so the load notices whichever is killed. */
 const KEYSPACE = 'users';
@@ -70,8 +72,14 @@ function start(progress: Progress): void {
   void check(run);
 }
 
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+/** With the pause that goes on now. */
+function longestPauseMs({ isRunning, pauseMs, lastMs }: Run): number {
+  return Math.max(pauseMs, isRunning ? Date.now() - lastMs : 0);
+}
+
+function stop(own: Run): void {
+  own.pauseMs = longestPauseMs(own);
+  own.isRunning = false;
 }
 
 /** Repeats each write until it is acknowledged. */
@@ -94,7 +102,7 @@ async function write(own: Run): Promise<void> {
     // The browser stretches this wait in a hidden tab, which is no pause of the cluster.
     own.lastMs = Date.now();
   }
-  own.isRunning = false;
+  stop(own);
 }
 
 /** Reads all keys each time, so that it would also notice a write that a new leader has lost. */
@@ -120,8 +128,8 @@ export function DemoLoad({ hasSamples }: { readonly hasSamples: boolean }): JSX.
     const timer = setInterval(() => run && setNow(Date.now()), 250);
     return () => clearInterval(timer);
   }, []);
-  const toggle = (): void => {
-    if (run?.isRunning) run.isRunning = false;
+  const toggle = async (): Promise<void> => {
+    if (run?.isRunning) stop(run);
     else start({ startedMs: Date.now(), acknowledged: 0, lastMs: Date.now(), pauseMs: 0 });
     setNow(Date.now());
   };
@@ -137,15 +145,15 @@ export function DemoLoad({ hasSamples }: { readonly hasSamples: boolean }): JSX.
             </>
           )}
         </span>
-        <button type="button" class="primary" onClick={toggle}>
+        <ActionButton title="Start or stop the load" class="primary" run={toggle}>
           {run?.isRunning ? 'Stop load' : 'Start load'}
-        </button>
+        </ActionButton>
       </div>
       {run && (
         <FigureList
           figures={{
             'Writes per second': count(run.recentMs.filter((atMs) => nowMs - atMs < 1_000).length),
-            'Longest pause': milliseconds(Math.max(run.pauseMs, run.isRunning ? nowMs - run.lastMs : 0)),
+            'Longest pause': milliseconds(longestPauseMs(run)),
             // As of the last check, so that the three figures belong together.
             Acknowledged: run.checked !== undefined && count(run.checked.found + run.checked.lost),
             'Read back': run.checked !== undefined && count(run.checked.found),

@@ -1,6 +1,6 @@
 /** The dashboard's entry point. The URL fragment selects the page. */
 import { type JSX, render } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { ActionButton, hasOpenOutcomes, hasRunningActions, Outcomes, useActions } from './action.js';
 import { RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
@@ -98,7 +98,7 @@ function App(): JSX.Element {
   const isSigningIn = hasEnded || (me.enabled && me.user === null && isWanted);
   return (
     <MeContext.Provider value={me}>
-      <Pages key={`${me.user} ${isSigningIn}`} session={session} place={isSigningIn ? undefined : placeOf(hash, me)} />
+      <Pages key={`${me.user} ${isSigningIn}`} session={session} asked={isSigningIn ? undefined : placeOf(hash, me)} />
     </MeContext.Provider>
   );
 }
@@ -127,23 +127,29 @@ function useCluster(
   useEffect(() => {
     if (runner?.runner === 'demo') resumeLoad();
   }, [runner]);
-  return { ...live, runner, isReadOnly };
+  // The page knows only the client ports of other nodes, which have the full dashboard.
+  return { ...live, other: isReadOnly ? undefined : live.other, runner, isReadOnly };
 }
 
-/** @param place undefined for the sign-in */
-function Pages({ session, place }: { readonly session: Session; readonly place: Route | undefined }): JSX.Element {
+/** @param asked undefined for the sign-in */
+function Pages({ session, asked }: { readonly session: Session; readonly asked: Route | undefined }): JSX.Element {
   const me = useMe();
   const { cluster, problem, other, runner, isReadOnly } = useCluster(
-    place !== undefined && me.abilities.includes('observe'),
+    asked !== undefined && me.abilities.includes('observe'),
   );
+  const place: Route | undefined = asked && isReadOnly ? { ...asked, page: '' } : asked;
+  useLayoutEffect(() => {
+    scrollTo(0, 0);
+  }, [place?.page, place?.keyspace, place?.queue]);
   useActions();
   const status = problem === undefined ? cluster?.health.status : 'no answer';
   useEffect(() => {
     document.title = cluster === undefined ? 'kvorum' : `${status} · ${cluster.name} · kvorum`;
   }, [cluster === undefined, status]);
   useEffect(() => {
-    if (other !== undefined && !hasUnfinishedWork() && !hasTypedText() && !hasOpenOutcomes())
-      location.replace(other + hashWithLoad());
+    // A dialog can hold the outcome of its action.
+    const isInUse = hasTypedText() || hasOpenOutcomes() || document.querySelector('dialog[open]') !== null;
+    if (other !== undefined && !hasUnfinishedWork() && !isInUse) location.replace(other + hashWithLoad());
   });
   const links = isReadOnly ? [['', 'Overview (read-only)']] : pagesOf(me).map((name) => [name, pages[name]]);
   return (
@@ -176,6 +182,7 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
         <p class="problem" role="alert">
           {problem}. {other ? <a href={other + hashWithLoad()}>Open another node</a> : 'Trying again …'}
           {(place?.page === '' || place?.page === 'keyspaces') && cluster && ' Below is the last known state.'}
+          {runner?.runner === 'demo' && !other && ' If all nodes are stopped, start them with: kvorum demo start'}
         </p>
       )}
       <main class={problem && 'outdated'}>

@@ -1,10 +1,11 @@
 /** Actions on nodes: their buttons, and the dialog that explains the consequences and asks for confirmation. */
 import { isSpare } from '@kvorum/server/internal/cluster/health/spares.js';
+import { namesOf } from '@kvorum/server/internal/cluster/health/words.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { act, ActionButton, useIsRunning } from './action.js';
-import { RequestError, send } from './request.js';
-import type { KeyspaceInfo, Node } from './cluster.js';
+import { mayHaveHappened, send } from './request.js';
+import { isSeenGone, type KeyspaceInfo, type Node, type ShardInfo } from './cluster.js';
 import { useDialog } from './dialog.js';
 import { Problem } from './form.js';
 import { counted } from './format.js';
@@ -25,14 +26,21 @@ export interface NodeAction {
   readonly node: Node | undefined;
 }
 
-const labels: Readonly<Record<ActionName, string>> = {
-  'transfer-leader': 'Make leader',
-  start: 'Start',
-  stop: 'Stop',
-  kill: 'Kill',
-  remove: 'Remove',
-  retire: 'Remove',
-  add: 'Add a node',
+/** A node answers within 30 s, or says that the change goes on. */
+const CHANGE_MS = 35_000;
+/** A new node must start, and then join. */
+const ADD_MS = 90_000;
+/** A removal lasts as long as replicas move. */
+const REMOVAL_MS = 600_000;
+
+const kinds: Readonly<Record<ActionName, Readonly<{ label: string; done: string; limitMs: number }>>> = {
+  'transfer-leader': { label: 'Make leader', done: 'is the leader now', limitMs: CHANGE_MS },
+  start: { label: 'Start', done: 'was started', limitMs: CHANGE_MS },
+  stop: { label: 'Stop', done: 'was stopped', limitMs: CHANGE_MS },
+  kill: { label: 'Kill', done: 'was killed', limitMs: CHANGE_MS },
+  remove: { label: 'Remove', done: 'was removed', limitMs: REMOVAL_MS },
+  retire: { label: 'Remove', done: 'was removed', limitMs: REMOVAL_MS },
+  add: { label: 'Add a node', done: 'was added', limitMs: ADD_MS },
 };
 
 const destructive: readonly ActionName[] = ['stop', 'kill', 'remove', 'retire'];
@@ -100,8 +108,24 @@ export function questionOf(action: NodeAction): string {
 }
 
 function titleOf({ name, node }: NodeAction): string {
-  if (node === undefined) return labels[name];
-  return name === 'transfer-leader' ? `Make node ${node.nodeId} the leader` : `${labels[name]} node ${node.nodeId}`;
+  const { label } = kinds[name];
+  if (node === undefined) return label;
+  return name === 'transfer-leader' ? `Make node ${node.nodeId} the leader` : `${label} node ${node.nodeId}`;
+}
+
+/** Resolves with what to tell the user. */
+async function perform(action: NodeAction, { runner }: Runner): Promise<string> {
+  const { name, node } = action;
+  const stops = name === 'stop' || name === 'kill';
+  try {
+    await send('PUT', `/cluster/${name}${node ? `?node=${node.nodeId}` : ''}`, undefined, kinds[name].limitMs);
+  } catch (error) {
+    // The answer can be lost because it came from the node that has ended.
+    if (!(stops && node && mayHaveHappened(error) && (await isSeenGone(node)))) throw error;
+  }
+  // Kubernetes answers before a pod has started or ended.
+  if (runner === 'kubernetes' && (stops || name === 'add')) return `Kubernetes has accepted “${titleOf(action)}”.`;
+  return `${node ? `Node ${node.nodeId}` : 'A node'} ${kinds[name].done}.`;
 }
 
 interface ButtonProps {
@@ -111,7 +135,7 @@ interface ButtonProps {
 }
 
 export function NodeButton({ action, isPossible, onChoose }: ButtonProps): JSX.Element {
-  const label = labels[action.name];
+  const { label } = kinds[action.name];
   const of = action.node === undefined ? '' : ` node ${action.node.nodeId}`;
   return (
     <button
@@ -127,11 +151,15 @@ export function NodeButton({ action, isPossible, onChoose }: ButtonProps): JSX.E
   );
 }
 
-function RemovalNote(): JSX.Element {
+/** Warns if a shard has stopped, and waits for this node. */
+export function Needed({ node, keyspaces }: { node: Node; keyspaces: readonly KeyspaceInfo[] }): JSX.Element | null {
+  const waits = ({ hasMajority, missing }: ShardInfo): boolean => !hasMajority && missing.includes(node.nodeId);
+  const waiting = keyspaces.filter(({ state, shards }) => state !== 'dropping' && shards.some(waits));
+  if (waiting.length === 0) return null;
   return (
-    <p role="status">
-      If the node holds replicas of keyspaces, they first move to other nodes: the page of a keyspace shows its moves.
-      You can close this dialog.
+    <p class="danger">
+      A stopped shard of {namesOf(waiting)} needs this node, and a removal does not help. To lose no data, start or
+      repair the node.
     </p>
   );
 }
@@ -157,21 +185,17 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose }: ConfirmPr
     node === undefined ? hasLeader(nodes) : now !== undefined && actionsFor(now, nodes, runner).includes(name);
   const stops = name === 'stop' || name === 'kill';
   const removes = name === 'remove' || name === 'retire';
-  const answer = useStopAnswer((stops || removes) && !isBusy ? node?.nodeId : undefined);
-  const isAdvised = isPossible && (stops || (removes && !isBusy));
+  const answer = useStopAnswer(stops ? node?.nodeId : undefined);
+  const isOpen = isPossible && !isBusy;
   const nodeName = `node ${node?.nodeId}`;
   const isConfirmed = !stops || answer?.canStop === true || typed.trim().toLowerCase() === nodeName;
   // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
-  const run = async (): Promise<void> => {
+  const run = async (): Promise<string> => {
     setProblem(undefined);
-    try {
-      await send('PUT', `/cluster/${name}${node === undefined ? '' : `?node=${node.nodeId}`}`, undefined, 600_000);
-    } catch (error) {
-      // No response is expected when the node that serves this page stops or kills itself.
-      if (!(error instanceof RequestError && error.status === 0 && stops)) throw error;
-    }
+    const done = await perform(action, runner);
     close();
+    return done;
   };
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="action-title">
@@ -188,26 +212,31 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose }: ConfirmPr
         ) : (
           <p>The cluster has changed. Close this dialog to see what you can do now.</p>
         )}
-        {removes && isAdvised && <p>Until the removal is done:</p>}
-        {isAdvised && <StopAdvice answer={answer} />}
-        {stops && answer?.canStop === false && (
+        {removes && now && <Needed node={now} keyspaces={keyspaces} />}
+        {stops && isOpen && <StopAdvice answer={answer} />}
+        {isOpen && answer?.canStop === false && (
           <label>
             To confirm, type “<b>{nodeName}</b>”
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
           </label>
         )}
-        {isBusy && removes && <RemovalNote />}
+        {isBusy && (
+          <p role="status">
+            This is running. Wait, or close this dialog: the page says when it is done.
+            {removes && ' The page of a keyspace shows how its replicas move.'}
+          </p>
+        )}
         {problem && <Problem text={problem} />}
         <div class="buttons">
           <button type="button" onClick={close}>
-            {isPossible && !isBusy ? 'Cancel' : 'Close'}
+            {isOpen ? 'Cancel' : 'Close'}
           </button>
           <ActionButton
             title={title}
             class={destructive.includes(name) ? 'primary destructive' : 'primary'}
-            disabled={!isPossible || !isConfirmed}
+            disabled={!isBusy && !(isPossible && isConfirmed)}
           >
-            {isBusy ? 'Working …' : labels[name]}
+            {isBusy ? 'Working …' : kinds[name].label}
           </ActionButton>
         </div>
       </form>

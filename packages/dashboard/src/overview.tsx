@@ -9,9 +9,10 @@ import {
   Confirm,
   type Runner,
   hasLeader,
+  Needed,
   NEEDS_LEADER,
 } from './node-actions.js';
-import { type Cluster, type Node, nodesOf } from './cluster.js';
+import { type Cluster, type KeyspaceInfo, type Node, nodesOf } from './cluster.js';
 import { DeadLetters } from './dead-letters.js';
 import { DemoLoad, mayRunLoad } from './demo-load.js';
 import { Figures } from './figures.js';
@@ -26,7 +27,6 @@ interface Props {
   readonly cluster: Cluster;
   /** If undefined, as on the ops port, the page shows no actions and no log. */
   readonly runner: Runner | undefined;
-  /** Called if an action fails after its dialog was closed. Another page may be open by then. */
 }
 
 export function Overview({ cluster, runner }: Props): JSX.Element {
@@ -47,6 +47,7 @@ export function Overview({ cluster, runner }: Props): JSX.Element {
           <Card
             key={node.nodeId}
             node={node}
+            keyspaces={keyspaces}
             actions={runner && mayAct ? actionsFor(node, nodes, runner, true) : []}
             possible={runner ? actionsFor(node, nodes, runner) : []}
             onChoose={choose}
@@ -111,13 +112,14 @@ function Health({ cluster }: Pick<Props, 'cluster'>): JSX.Element {
 
 interface CardProps {
   readonly node: Node;
+  readonly keyspaces: readonly KeyspaceInfo[];
   readonly actions: readonly ActionName[];
   /** Those that work now. */
   readonly possible: readonly ActionName[];
   readonly onChoose: (action: NodeAction) => void;
 }
 
-function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
+function Card({ node, keyspaces, actions, possible, onChoose }: CardProps): JSX.Element {
   const history = useHistory().nodes.find((each) => each.nodeId === node.nodeId);
   const memoryBytes = history?.samples.at(-1)?.memoryBytes;
   const { nodeId, clientAddress, peerAddress, zone, version, health, gossip } = node;
@@ -159,6 +161,8 @@ function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
         ))}
       </div>
       {actions.some((name) => !possible.includes(name)) && <small class="quiet">{NEEDS_LEADER}</small>}
+      {node.state !== 'active' && <p>Its removal is pending, until other nodes have taken over.</p>}
+      {node.state !== 'active' && <Needed node={node} keyspaces={keyspaces} />}
     </article>
   );
 }

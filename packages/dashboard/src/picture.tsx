@@ -80,10 +80,11 @@ function Circle({ place, node }: { readonly place: Point; readonly node: Node })
   );
 }
 
-export function roleOf({ isAlive, isStarting, isHung, isLeader, membership }: Node): string {
+export function roleOf({ isAlive, isStarting, isHung, isLeader, membership, state }: Node): string {
   if (!isAlive) return isStarting ? 'starting' : 'not answering';
   if (isHung) return 'disk hangs';
   if (isLeader) return 'leader';
+  if (state !== 'active') return 'leaving';
   return membership === 'voter' ? 'follower' : membership === 'learner' ? 'learner' : 'joining';
 }
 

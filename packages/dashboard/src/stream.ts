@@ -77,11 +77,15 @@ export function followStream(path: string, options: StreamOptions): () => void {
   };
   const run = async (): Promise<void> => {
     while (!stop.signal.aborted) {
-      if (!(await connect())) await new Promise((resolve) => setTimeout(resolve, retryMs));
+      if (!(await connect())) await sleep(retryMs);
     }
   };
   void run();
   return () => stop.abort();
+}
+
+export function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /** The fields of each event. A node writes each field on one line. */
