@@ -114,7 +114,8 @@ test('a value is read again after a failure; the history closes its old watch', 
 test('a key whose first read fails is loaded later', { skip }, async (t) => {
   await node.set('late', 'one');
   const page = await openKeys(t, 'prefix=late');
-  await page.route('**/kv/late', (route) => route.fulfill({ status: 503, body: 'no quorum' }));
+  const json = { error: { code: 'UNAVAILABLE', message: 'no quorum' } };
+  await page.route('**/kv/late', (route) => route.fulfill({ status: 503, json }));
   await press(page, 'late');
   await page.getByText('no quorum').waitFor();
   await page.unroute('**/kv/late');

@@ -1,17 +1,26 @@
 /** The state of the key editor: the stored value, unsaved edits, and conflicts with other writers. */
-import { type Dispatch, type StateUpdater, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { request, RequestError, requestJson, messageOf } from './request.js';
-import { baseOf, splitPath } from './key.js';
-import { type Lifetime, lifetimeProblemOf, queryOf } from './lifetime.js';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Action } from './action.js';
+import { baseOf, nameOf, splitPath } from './key.js';
+import {
+  type Expiry,
+  hasExpiry,
+  isSameExpiry,
+  type Lifetime,
+  lifetimeOf,
+  lifetimeProblemOf,
+  queryOf,
+} from './lifetime.js';
+import { mayHaveHappened, request, RequestError, requestJson } from './request.js';
+import { usePolled } from './section.js';
 
-export interface StoredKey {
+const POLL_MS = 1_000;
+
+export interface StoredKey extends Expiry {
   readonly bytes: Uint8Array<ArrayBuffer>;
   /** 0 if the key does not exist. */
   readonly modRevision: number;
   readonly version: number;
-  readonly lease: string | undefined;
-  /** When the key or its lease expires, on the `performance.now()` clock. */
-  readonly expiresAtMs: number | undefined;
   /** Set after a save until the key is read again; `lease` and `expiresAtMs` may be missing until then. */
   readonly isUnread?: true;
 }
@@ -29,6 +38,8 @@ const none: StoredKey = {
 
 /** @param known a cached copy; if it is still current, it is returned and the value is not downloaded again */
 async function load(path: string, known = none): Promise<StoredKey> {
+  // A lease may have been kept alive, which does not change the key.
+  if (known.isUnread || (known.expiresAtMs ?? Infinity) < performance.now()) return load(path);
   let response: Response;
   try {
     response = await request(path, known === none ? {} : { headers: { 'If-None-Match': `"${known.modRevision}"` } });
@@ -49,23 +60,23 @@ async function load(path: string, known = none): Promise<StoredKey> {
   };
 }
 
-/** Writes only if `over` is still the latest version. Returns the new version, or undefined on a conflict. */
-async function store(
-  path: string,
-  over: StoredKey,
-  value: Value,
-  lifetime: Lifetime | undefined,
-): Promise<StoredKey | undefined> {
-  const condition = over.modRevision === 0 ? { 'If-None-Match': '*' } : { 'If-Match': `"${over.modRevision}"` };
-  const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
+function bytesOfEdit({ draft, stored }: Edit): Uint8Array<ArrayBuffer> {
+  return typeof draft === 'string' ? new TextEncoder().encode(draft) : (draft ?? stored.bytes);
+}
+
+/** Writes only over the version that was edited, or over any if `isForced`. Undefined after a conflict. */
+async function store(path: string, edit: Edit, isForced: boolean): Promise<StoredKey | undefined> {
+  const { stored, lifetime } = edit;
+  const exact = stored.modRevision === 0 ? { 'If-None-Match': '*' } : { 'If-Match': `"${stored.modRevision}"` };
+  // Only a key that exists has an expiry to keep.
+  const keepsExpiry = lifetime === undefined && (hasExpiry(stored) || !isForced);
+  const condition = !isForced ? exact : keepsExpiry ? { 'If-Match': '*' } : {};
+  const query = keepsExpiry ? '?ttl=keep' : queryOf(lifetime ?? lifetimeOf(stored));
+  const bytes = bytesOfEdit(edit);
   try {
-    const { headers } = await request(`${path}${queryOf(lifetime)}`, {
-      method: 'PUT',
-      body: bytes,
-      headers: condition,
-    });
+    const { headers } = await request(path + query, { method: 'PUT', body: bytes, headers: condition });
     return {
-      ...(lifetime === undefined ? over : none),
+      ...(lifetime === undefined ? stored : none),
       bytes,
       modRevision: Number(headers.get('X-Kvorum-Revision')),
       version: Number(headers.get('X-Kvorum-Version')),
@@ -73,6 +84,8 @@ async function store(
     };
   } catch (error) {
     if (error instanceof RequestError && error.status === 412) return undefined;
+    const kept = unsaved.get(path);
+    if (kept && mayHaveHappened(error)) keep(path, { ...kept, unanswered: [...(kept.unanswered ?? []), edit] });
     throw error;
   }
 }
@@ -88,72 +101,29 @@ async function leaseLeftMs(keyspace: string, id: string): Promise<number | undef
   }
 }
 
-type Unsaved = Pick<EditedKey, 'stored' | 'draft' | 'lifetime'>;
+export interface Edit {
+  /** The version that a save replaces. */
+  readonly stored: StoredKey;
+  /** The edited value; undefined if unchanged. */
+  readonly draft?: Value | undefined;
+  /** The edited expiry; undefined if unchanged. */
+  readonly lifetime?: Lifetime | undefined;
+  /** A save has met another writer's version, which is now `stored`. The user had edited `before`. */
+  readonly conflict?: { readonly before: StoredKey; readonly isRepeated: boolean };
+  /** The saves whose outcome is unknown. */
+  readonly unanswered?: readonly Edit[];
+}
 
 /** Unsaved edits by key path. They survive switching to another key or another page of the dashboard. */
-const unsaved = new Map<string, Unsaved>();
+const unsaved = new Map<string, Edit>();
 
-/** Drops a saved draft, unless it was edited again during the save. */
-function forget(path: string, draft: Unsaved['draft'], lifetime: Unsaved['lifetime']): void {
-  const kept = unsaved.get(path);
-  if (kept?.draft === draft && kept?.lifetime === lifetime) unsaved.delete(path);
+function keep(path: string, edit: Edit): void {
+  if (edit.draft === undefined && edit.lifetime === undefined) unsaved.delete(path);
+  else unsaved.set(path, edit);
 }
 
 export function dropDrafts(): void {
   unsaved.clear();
-}
-
-export interface KeyProps {
-  /** With the base of its keyspace. */
-  readonly path: string;
-  /** When this number changes, the key may have changed too. */
-  readonly revision: number | undefined;
-  readonly onDeleted: () => void;
-}
-
-export interface EditedKey {
-  /** Undefined while loading. */
-  readonly stored: StoredKey | undefined;
-  /** The edited value; undefined if unchanged. */
-  readonly draft: Value | undefined;
-  /** The edited expiry; undefined if unchanged. */
-  readonly lifetime: Lifetime | undefined;
-  readonly theirs: StoredKey | undefined;
-  readonly problem: string | undefined;
-  /** The validation error for `lifetime`. */
-  readonly lifetimeProblem: string | undefined;
-  readonly setDraft: (draft: Value | undefined) => void;
-  readonly setLifetime: (lifetime: Lifetime | undefined) => void;
-  /** @param over the version to replace */
-  readonly save: (over: StoredKey) => Promise<void>;
-  readonly remove: () => Promise<void>;
-  /** Discards unsaved edits and loads the key again. */
-  readonly reload: () => Promise<void>;
-  /** Call when the key's expiry time has passed. */
-  readonly onExpire: () => Promise<void>;
-}
-
-interface Attempts extends Pick<EditedKey, 'problem' | 'lifetimeProblem'> {
-  readonly setProblem: (problem: string) => void;
-  /** Never rejects: errors are reported in `problem` or `lifetimeProblem`. */
-  readonly attempt: (run: () => Promise<void>) => Promise<void>;
-}
-
-function useAttempts(): Attempts {
-  const [problem, setProblem] = useState<string>();
-  const [lifetimeProblem, setLifetimeProblem] = useState<string>();
-  const attempt = async (run: () => Promise<void>): Promise<void> => {
-    setProblem(undefined);
-    setLifetimeProblem(undefined);
-    try {
-      await run();
-    } catch (error) {
-      const own = lifetimeProblemOf(error);
-      setLifetimeProblem(own);
-      if (own === undefined) setProblem(messageOf(error));
-    }
-  };
-  return { problem, lifetimeProblem, setProblem, attempt };
 }
 
 /** Whether leaving the page would lose unsaved edits. */
@@ -161,99 +131,127 @@ export function hasDrafts(): boolean {
   return unsaved.size > 0;
 }
 
-/**
- * Loads the key, and reloads it after other clients' writes unless there are unsaved edits. The effect runs at least
- * once a second, so a failed load is retried. Returns the error message if the key could not be loaded yet.
- */
-function useNewValue(
-  path: string,
-  revision: number | undefined,
-  stored: StoredKey | undefined,
-  setStored: Dispatch<StateUpdater<StoredKey | undefined>>,
-): string | undefined {
-  const [problem, setProblem] = useState<string>();
-  const isLoading = useRef(false);
-  const seen = useRef<number | undefined>(undefined);
-  useEffect(() => {
-    const known = stored?.isUnread ? undefined : stored;
-    if (unsaved.has(path) || isLoading.current || (known !== undefined && seen.current === revision)) return;
-    isLoading.current = true;
-    load(path, known)
-      .then(
-        (now) => {
-          seen.current = revision;
-          setStored((before) => (before === stored && !unsaved.has(path) ? now : before));
-        },
-        // Keep the first message: a new one would cause a render, and with it an immediate retry.
-        (error: unknown) => setProblem((first) => first ?? messageOf(error)),
-      )
-      .finally(() => {
-        isLoading.current = false;
-      });
+/** Keeps only what was edited since `sent`, which has become `stored`. */
+function onSaved(path: string, sent: Edit, stored: StoredKey): void {
+  const { draft, lifetime } = unsaved.get(path) ?? {};
+  keep(path, {
+    stored,
+    draft: draft === sent.draft ? undefined : draft,
+    lifetime: lifetime === sent.lifetime ? undefined : lifetime,
   });
-  return stored === undefined ? problem : undefined;
 }
 
-export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey {
-  const [stored, setStored] = useState(unsaved.get(path)?.stored);
-  const [draft, setDraft] = useState(unsaved.get(path)?.draft);
-  const [lifetime, setLifetime] = useState(unsaved.get(path)?.lifetime);
-  const [theirs, setTheirs] = useState<StoredKey>();
-  const { problem, lifetimeProblem, setProblem, attempt } = useAttempts();
-  const reload = (): Promise<void> =>
-    attempt(async () => {
-      setStored(await load(path));
-      setDraft(undefined);
-      setLifetime(undefined);
-      setTheirs(undefined);
-    });
-  // A layout effect records the draft immediately, before a reload can replace the version that it is based on.
-  useLayoutEffect(() => {
-    if (draft === undefined && lifetime === undefined) unsaved.delete(path);
-    else unsaved.set(path, { stored, draft, lifetime });
-  }, [stored, draft, lifetime]);
-  const loadProblem = useNewValue(path, revision, stored, setStored);
-  const onConflict = async (): Promise<void> => {
-    const now = await load(path);
-    if (draft !== undefined) {
-      setTheirs(now);
-      return;
+/** The save without an answer that has written `now`, if there is one. */
+function ownSaveOf(edit: Edit | undefined, now: StoredKey): Edit | undefined {
+  return edit?.unanswered?.findLast(
+    (sent) => now.version === sent.stored.version + 1 && indexedDB.cmp(bytesOfEdit(sent), now.bytes) === 0,
+  );
+}
+
+/** Returns the latest version, and whether it is the user's. */
+async function saveEdit(path: string, edit: Edit): Promise<readonly [StoredKey, boolean]> {
+  const saved = await store(path, edit, edit.conflict?.isRepeated === true);
+  const now = saved ?? (await load(path));
+  const own = saved ? edit : ownSaveOf(edit, now);
+  if (own !== undefined) {
+    onSaved(path, own, now);
+    if (own.draft === edit.draft && own.lifetime === edit.lifetime) return [now, true];
+    const lifetime = own.lifetime === edit.lifetime ? undefined : edit.lifetime;
+    return saveEdit(path, { stored: now, draft: edit.draft, lifetime });
+  }
+  const { stored: before, draft, lifetime } = unsaved.get(path) ?? edit;
+  keep(path, {
+    stored: now,
+    // A change of the expiry alone takes their value, if there are two.
+    draft: draft ?? (before.modRevision === 0 || now.modRevision === 0 ? before.bytes : undefined),
+    // The form goes on to mean the expiry that it had meant.
+    lifetime: lifetime ?? (isSameExpiry(before, now) ? undefined : lifetimeOf(before)),
+    conflict: { before, isRepeated: edit.conflict !== undefined },
+  });
+  return [now, false];
+}
+
+export interface KeyProps {
+  /** With the base of its keyspace. */
+  readonly path: string;
+  readonly onDeleted: () => void;
+}
+
+export interface EditedKey extends Edit {
+  /** The key has changed since `stored`. */
+  readonly isOvertaken: boolean;
+  /** The validation error for `lifetime`. */
+  readonly lifetimeProblem: string | undefined;
+  readonly change: (change: Pick<Edit, 'draft' | 'lifetime'>) => void;
+  readonly discard: () => void;
+  readonly save: Action;
+  readonly remove: Action;
+  /** A delete has met a newer version, so the next one has no condition. */
+  readonly isDeleteForced: boolean;
+}
+
+/** Returns the key, which is undefined while it loads, and why it is not up to date. */
+export function useEditedKey(props: KeyProps): readonly [EditedKey | undefined, string | undefined] {
+  const { path } = props;
+  const [latest, setLatest] = useState<StoredKey>();
+  const [, setState] = useState({});
+  const [lifetimeProblem, setLifetimeProblem] = useState<string>();
+  const [isDeleteForced, setDeleteForced] = useState(false);
+  // Undefined once the user has gone elsewhere. An action may end later.
+  const open = useRef<KeyProps>(undefined);
+  open.current = props;
+  useLayoutEffect(() => () => (open.current = undefined), []);
+  const read = async (): Promise<void> => {
+    const now = await load(path, latest);
+    const kept = unsaved.get(path);
+    const own = ownSaveOf(kept, now);
+    if (own !== undefined) onSaved(path, own, now);
+    else if (kept?.stored.modRevision === now.modRevision) keep(path, { ...kept, stored: now });
+    // A save that has ended meanwhile knows better.
+    setLatest((before) => (before === latest ? now : before));
+  };
+  const [, problem] = usePolled(read, undefined, POLL_MS);
+  const edit = unsaved.get(path) ?? (latest && { stored: latest });
+  if (edit === undefined) return [undefined, problem];
+  const { keyspace } = splitPath(path);
+  const name = keyspace === 'default' ? nameOf(path) : `${nameOf(path)} in ${keyspace}`;
+  const change: EditedKey['change'] = (more) => {
+    keep(path, { ...(unsaved.get(path) ?? edit), ...more });
+    if ('lifetime' in more) setLifetimeProblem(undefined);
+    setState({});
+  };
+  const save = async (): Promise<string | undefined> => {
+    try {
+      const [now, isSaved] = await saveEdit(path, edit);
+      setLatest(now);
+      if (open.current) return undefined;
+      if (isSaved) return `Saved ${name}.`;
+      throw new Error('The key has changed since you opened it. Open it again: your edit is kept.');
+    } catch (error) {
+      const own = lifetimeProblemOf(error);
+      if (own === undefined || !open.current) throw own === undefined ? error : new Error(own);
+      setLifetimeProblem(own);
+      return undefined;
     }
-    setStored(now);
-    setProblem('Somebody else has changed this key since you opened it. Check its new value, then save again.');
   };
-  const save = (over: StoredKey): Promise<void> =>
-    attempt(async () => {
-      const saved = await store(path, over, draft ?? over.bytes, lifetime);
-      if (saved === undefined) {
-        await onConflict();
-        return;
-      }
-      // If the user has opened another key during the save, the effect above no longer runs.
-      forget(path, draft, lifetime);
-      // Do not reload here: text typed during the save could then overwrite another client's write without a conflict.
-      setStored(saved);
-      setTheirs(undefined);
-      // Keep edits made during the save.
-      setDraft((now) => (now === draft ? undefined : now));
-      setLifetime((now) => (now === lifetime ? undefined : now));
+  const remove = async (): Promise<string> => {
+    const headers = isDeleteForced ? {} : { 'If-Match': `"${edit.stored.modRevision}"` };
+    await request(path, { method: 'DELETE', headers }).catch((error: unknown) => {
+      if (!(error instanceof RequestError) || error.status !== 412) throw error;
+      setDeleteForced(true);
+      throw new Error('The key has changed since it was shown. Check it, then delete it anyway if you want to.');
     });
-  const remove = (): Promise<void> =>
-    attempt(async () => {
-      if (!confirm('Delete this key?')) return;
-      await request(path, { method: 'DELETE', headers: { 'If-Match': `"${stored?.modRevision}"` } });
-      unsaved.delete(path);
-      onDeleted();
-    });
-  const onExpire = (): Promise<void> =>
-    attempt(async () => {
-      const now = await load(path);
-      // Keep the draft's base version, so that saving it reports the conflict.
-      if (draft === undefined || now.modRevision === stored?.modRevision) setStored(now);
-      else setStored(stored && { ...stored, expiresAtMs: undefined });
-    });
-  return {
-    ...{ stored, draft, lifetime, theirs, problem: loadProblem ?? problem, lifetimeProblem },
-    ...{ setDraft, setLifetime, save, remove, reload, onExpire },
+    unsaved.delete(path);
+    open.current?.onDeleted();
+    return `Deleted ${name}.`;
   };
+  const question = `Delete ${name}${isDeleteForced ? ', whatever its value is by now' : ''}?`;
+  const edited = {
+    ...{ ...edit, lifetimeProblem, isDeleteForced, change },
+    isOvertaken: latest !== undefined && latest.modRevision !== edit.stored.modRevision,
+    discard: () => change({ draft: undefined, lifetime: undefined }),
+    save: { title: `Save ${name}`, run: save },
+    remove: { title: `Delete ${name}`, question, run: remove },
+  };
+  return [edited, problem];
 }

@@ -1,6 +1,7 @@
 /** Earlier versions of a key, as far back as the cluster keeps them. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { showValue } from './diff.js';
 import type { Value } from './edited-key.js';
 import { bytesOf, type Row } from './key.js';
 import { messageOf } from './request.js';
@@ -107,17 +108,18 @@ export function History({ path, newest, onEdit }: Props): JSX.Element {
       {problem && <p class="danger">{problem}</p>}
       {isOpen && !versions && !problem && <p class="quiet">Loading …</p>}
       {versions?.length === 0 && <p class="quiet">No earlier versions are kept.</p>}
+      {versions?.length === VERSIONS_MAX && <p class="quiet">These are the latest {VERSIONS_MAX} versions.</p>}
       <ol class="lines">
-        {versions?.toReversed().map(({ type, modRevision, value, valueBase64 }) => (
-          <li key={modRevision}>
-            <span class="who">{modRevision}</span>
+        {versions?.toReversed().map((version, at, all) => (
+          <li key={version.modRevision}>
+            <span class="who">{version.modRevision}</span>
             <span>
-              {type === 'delete' ? 'deleted' : (value ?? `base64:${valueBase64}`).slice(0, 200)}{' '}
-              {type === 'put' && onEdit && (
+              {version.type === 'delete' ? 'deleted' : showValue(version, all[at + 1] ?? all[at - 1])}{' '}
+              {version.type === 'put' && onEdit && (
                 <button
                   type="button"
-                  aria-label={`Edit this version: revision ${modRevision}`}
-                  onClick={() => onEdit(value ?? bytesOf(atob(valueBase64 ?? '')))}
+                  aria-label={`Edit this version: revision ${version.modRevision}`}
+                  onClick={() => onEdit(version.value ?? bytesOf(atob(version.valueBase64 ?? '')))}
                 >
                   Edit this version
                 </button>

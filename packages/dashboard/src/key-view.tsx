@@ -1,82 +1,78 @@
 /** The panel for one key: an editor that detects conflicting writes, the key's history, and code snippets. */
 import type { JSX, RefObject } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { act, ActionButton, pauseClicks, useIsRunning } from './action.js';
+import { diffLines, withLineEnds } from './diff.js';
 import { type EditedKey, type KeyProps, type StoredKey, useEditedKey, type Value } from './edited-key.js';
 import { bytes as showBytes } from './format.js';
-import { Coloured, looksLikeJson } from './json.js';
+import { Coloured, formatJson, isJson, looksLikeJson } from './json.js';
 import { History } from './key-history.js';
-import { boundsOfPath, diffLines, hexDump, splitPath, textOf } from './key.js';
-import { LifetimeField, TimeLeft } from './lifetime.js';
+import { boundsOfPath, hexDump, nameOf, splitPath, textOf } from './key.js';
+import { ExpiryText, hasExpiry, isSameExpiry, LifetimeField } from './lifetime.js';
 import { may, useMe } from './me.js';
 import { Snippets } from './snippets.js';
 
 export function KeyView(props: KeyProps): JSX.Element {
   const { path } = props;
-  const edited = useEditedKey(props);
-  const { stored, draft, theirs, problem, setDraft, save, reload } = edited;
+  const [edited, problem] = useEditedKey(props);
   const { keyspace } = splitPath(path);
   const mayWrite = may(useMe(), 'write', keyspace, boundsOfPath(path));
   const heading = useRef<HTMLHeadingElement>(null);
+  if (edited === undefined) return <section class="panel">{problem ?? 'Loading …'}</section>;
+  const { stored, conflict } = edited;
   /** Also scrolls to the editor, which may be off screen above a long history. */
-  const edit = (value: Value): void => {
-    setDraft(value);
+  const edit = (draft: Value): void => {
+    if (edited.draft !== undefined && !confirm('Replace your unsaved value with this version?')) return;
+    edited.change({ draft });
     heading.current?.scrollIntoView({ block: 'nearest' });
+    pauseClicks();
   };
-  if (stored === undefined) return <section class="panel">{problem ?? 'Loading …'}</section>;
   return (
     <section class="panel key">
       <h2 ref={heading}>{nameOf(path)}</h2>
-      <Facts stored={stored} onExpire={() => void edited.onExpire()} />
+      <Facts {...stored} />
       {problem && (
         <p class="danger" role="alert">
           {problem}
         </p>
       )}
-      {theirs && draft !== undefined && (
-        <Conflict theirs={theirs} draft={draft} onOverwrite={() => void save(theirs)} onDiscard={() => void reload()} />
-      )}
-      <Editor edited={edited} stored={stored} keyspace={keyspace} mayWrite={mayWrite} />
+      {conflict && <Conflict edited={edited} {...conflict} />}
+      <Editor edited={edited} keyspace={keyspace} mayWrite={mayWrite} />
       <History path={path} newest={stored.modRevision} onEdit={mayWrite ? edit : undefined} />
       <Snippets path={path} />
     </section>
   );
 }
 
-function Facts({ stored, onExpire }: { readonly stored: StoredKey; readonly onExpire: () => void }): JSX.Element {
-  const { bytes, modRevision, version, lease, expiresAtMs } = stored;
+function Facts(stored: StoredKey): JSX.Element {
+  const { bytes, modRevision, version } = stored;
   if (modRevision === 0) return <p class="quiet">This key does not exist.</p>;
-  const left = expiresAtMs !== undefined && <TimeLeft expiresAtMs={expiresAtMs} onExpire={onExpire} />;
   return (
     <p class="quiet">
       revision {modRevision}, version {version}, {showBytes(bytes.length)}
-      {left && lease === undefined && <>, expires in {left}</>}
-      {!left && lease !== undefined && `, expires with lease ${lease}`}
-      {left && lease !== undefined && (
-        <>
-          , expires with lease {lease} in {left} unless the lease is kept alive
-        </>
-      )}
+      {hasExpiry(stored) && [', ', <ExpiryText key="expiry" {...stored} />]}
     </p>
   );
 }
 
 interface EditorProps {
   readonly edited: EditedKey;
-  readonly stored: StoredKey;
   readonly keyspace: string;
   readonly mayWrite: boolean;
 }
 
-function Editor({ edited, stored, keyspace, mayWrite }: EditorProps): JSX.Element {
-  const { draft, lifetime, lifetimeProblem, setDraft, setLifetime, save, remove } = edited;
+function Editor({ edited, keyspace, mayWrite }: EditorProps): JSX.Element {
+  const { stored, draft, lifetime, change, save } = edited;
   const [view, setView] = useState<'text' | 'json' | 'hex'>('text');
   const area = useRef<HTMLTextAreaElement>(null);
-  const typed = typeof draft === 'string' ? draft : undefined;
-  const bytes = typeof draft === 'object' ? draft : stored.bytes;
-  const text = textOf(bytes);
+  const value = draft ?? stored.bytes;
+  const text = textOfValue(value);
   const isNew = stored.modRevision === 0;
   const isChanged = draft !== undefined || lifetime !== undefined;
-  const json = asJson(typed ?? text ?? '');
+  const isSaving = useIsRunning(save.title);
+  const canFormat = useMemo(() => isJson(text ?? ''), [value]);
+  const isFormatted = view === 'json' && draft === undefined && canFormat;
+  const shown = useMemo(() => (isFormatted ? formatJson(text ?? '') : text), [value, isFormatted]);
   const toggle = (other: typeof view): void => setView(view === other ? 'text' : other);
   useEffect(() => {
     if (isNew) area.current?.focus();
@@ -85,65 +81,59 @@ function Editor({ edited, stored, keyspace, mayWrite }: EditorProps): JSX.Elemen
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        void save(stored);
+        void act(save);
       }}
     >
-      {view === 'hex' || (typed === undefined && text === undefined) ? (
-        <pre tabIndex={0}>{hexDump(typed === undefined ? bytes : new TextEncoder().encode(typed))}</pre>
+      {view === 'hex' || shown === undefined ? (
+        <pre tabIndex={0}>{hexDump(typeof value === 'string' ? new TextEncoder().encode(value) : value)}</pre>
       ) : (
-        <ValueField
-          area={area}
-          text={typed ?? (view === 'json' ? json : undefined) ?? text ?? ''}
-          isReadOnly={!mayWrite}
-          onInput={(value) => setDraft(withLineEndings(value, text))}
-        />
+        <ValueField area={area} text={shown} isReadOnly={!mayWrite} onInput={(typed) => change({ draft: typed })} />
       )}
       {mayWrite && (
         <LifetimeField
-          keyspace={keyspace}
-          lifetime={lifetime}
-          hasExpiry={(stored.expiresAtMs ?? stored.lease) !== undefined}
-          problem={lifetimeProblem}
-          onChange={setLifetime}
+          {...{ keyspace, lifetime, stored }}
+          problem={edited.lifetimeProblem}
+          onChange={(chosen) => change({ lifetime: chosen })}
         />
       )}
       <div class="buttons">
         {mayWrite && (
-          <button class="primary" disabled={!isChanged && !isNew}>
+          <ActionButton title={save.title} class="primary" disabled={(!isChanged && !isNew) || !!edited.conflict}>
             Save
-          </button>
+          </ActionButton>
         )}
         {isChanged && (
-          <button type="button" onClick={() => void edited.reload()}>
+          <button type="button" onClick={edited.discard}>
             Discard changes
           </button>
         )}
         {text !== undefined && (
           <button
             type="button"
-            aria-pressed={view === 'json' && typed === undefined && json !== undefined}
+            aria-pressed={isFormatted}
             // Formats a draft in place. For a stored value, only the view changes.
-            onClick={() => (typed === undefined ? toggle('json') : setDraft(json))}
-            disabled={json === undefined}
-            title={json === undefined ? 'This is not JSON, or has numbers that formatting would round' : undefined}
+            onClick={() => (draft === undefined ? toggle('json') : change({ draft: formatJson(text) }))}
+            disabled={!canFormat}
+            title={canFormat ? undefined : 'This is not JSON'}
           >
             Format JSON
           </button>
         )}
         <button
           type="button"
-          aria-pressed={view === 'hex' || (typed === undefined && text === undefined)}
-          disabled={typed === undefined && text === undefined}
+          aria-pressed={view === 'hex' || text === undefined}
+          disabled={text === undefined}
           onClick={() => toggle('hex')}
         >
           Hex
         </button>
         {!isNew && mayWrite && (
-          <button type="button" class="destructive" onClick={() => void remove()}>
-            Delete
-          </button>
+          <ActionButton class="destructive" {...edited.remove}>
+            {edited.isDeleteForced ? 'Delete anyway' : 'Delete'}
+          </ActionButton>
         )}
       </div>
+      {edited.isOvertaken && !isSaving && <p class="degraded">The key has changed or gone since the version above.</p>}
     </form>
   );
 }
@@ -157,89 +147,72 @@ interface ValueProps {
 
 /** A textarea has only one colour, so JSON is drawn behind its transparent text. */
 function ValueField({ area, text, isReadOnly, onInput }: ValueProps): JSX.Element {
-  const isJson = looksLikeJson(text);
+  const isColoured = looksLikeJson(text);
+  const shown = text.replace(/\r\n?/g, '\n');
   return (
-    <div class={isJson ? 'coloured' : ''}>
+    <div class={isColoured ? 'coloured' : ''}>
       <textarea
         ref={area}
         aria-label="Value"
         spellcheck={false}
         readOnly={isReadOnly}
-        value={text}
-        onInput={({ currentTarget }) => onInput(currentTarget.value)}
+        value={shown}
+        onInput={({ currentTarget: { value, selectionEnd } }) => onInput(withLineEnds(text, value, selectionEnd))}
       />
-      {isJson && (
+      {isColoured && (
         <pre aria-hidden="true">
-          <Coloured text={`${text}\n`} />
+          <Coloured text={`${shown}\n`} />
         </pre>
       )}
     </div>
   );
 }
 
-interface ConflictProps {
-  readonly theirs: StoredKey;
-  readonly draft: Value;
-  readonly onOverwrite: () => void;
-  readonly onDiscard: () => void;
-}
+type ConflictProps = { readonly edited: EditedKey } & NonNullable<EditedKey['conflict']>;
 
-function Conflict({ theirs, draft, onOverwrite, onDiscard }: ConflictProps): JSX.Element {
-  const text = theirs.modRevision === 0 ? undefined : textOf(theirs.bytes);
-  const diff = text !== undefined && typeof draft === 'string' && <Diff before={text} after={draft} />;
+function Conflict({ edited, before, isRepeated }: ConflictProps): JSX.Element {
+  const { stored, draft } = edited;
+  const element = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    element.current?.scrollIntoView({ block: 'nearest' });
+    pauseClicks();
+  }, [stored.modRevision]);
+  const isGone = stored.modRevision === 0;
+  const lines = useMemo(() => {
+    const [theirs, mine] = [textOf(stored.bytes), textOfValue(draft ?? stored.bytes)];
+    return isGone || theirs === undefined || mine === undefined || theirs === mine ? [] : diffLines(theirs, mine);
+  }, [stored, draft]);
+  const gone = hasExpiry(before) ? 'This key has expired, or was deleted.' : 'Somebody else has deleted this key.';
   return (
-    <div class="conflict" role="alert">
+    <div ref={element} class="conflict" role="alert">
       <p>
-        <b>Somebody else has {theirs.modRevision === 0 ? 'deleted' : 'changed'} this key.</b>{' '}
-        {diff && 'Lines with − are theirs, lines with + are yours.'}
+        <b>{isGone ? gone : `Somebody else has changed this key${isRepeated ? ' again' : ''}.`}</b>{' '}
+        {lines.length > 0 && 'Lines with − are theirs, lines with + are yours.'}
       </p>
-      {diff}
+      {lines.length > 0 && (
+        <pre class="diff" tabIndex={0}>
+          {lines.map((line, at) => (
+            <span key={at} class={{ '−': 'old', '+': 'new', '…': 'quiet' }[line.charAt(0)]}>{`${line}\n`}</span>
+          ))}
+        </pre>
+      )}
+      {!isSameExpiry(before, stored) && (
+        // A screen reader must not read the countdown each second.
+        <p aria-live="off">
+          {!isGone && ['The expiry has changed: the key now ', <ExpiryText key="expiry" {...stored} />, '. ']}
+          Your version gets the expiry that the form below has.
+        </p>
+      )}
       <div class="buttons">
-        <button type="button" onClick={onOverwrite}>
-          Save mine
-        </button>
-        <button type="button" onClick={onDiscard}>
+        <ActionButton {...edited.save}>{isRepeated ? 'Save over any version' : 'Save mine'}</ActionButton>
+        <ActionButton title="Take theirs" run={async () => edited.discard()}>
           Take theirs
-        </button>
+        </ActionButton>
       </div>
     </div>
   );
 }
 
-export function Diff({ before, after }: { readonly before: string; readonly after: string }): JSX.Element {
-  return (
-    <pre class="diff">
-      {diffLines(before, after).map((line, at) => (
-        <span key={at} class={line.startsWith('-') ? 'old' : line.startsWith('+') ? 'new' : ''}>
-          {line.replace(/^-/, '−')}
-          {'\n'}
-        </span>
-      ))}
-    </pre>
-  );
-}
-
-/** Decodes the key in a path. A key that is not valid UTF-8 stays percent-encoded. */
-export function nameOf(path: string): string {
-  const name = splitPath(path).key;
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name;
-  }
-}
-
-/** Restores CRLF line endings, which a textarea converts to LF. */
-function withLineEndings(typed: string, before: string | undefined): string {
-  return before?.includes('\r\n') === true ? typed.replaceAll('\n', '\r\n') : typed;
-}
-
-/** Pretty-prints JSON. Undefined if the text is not JSON, or may contain numbers that would lose precision. */
-function asJson(text: string): string | undefined {
-  if (/\d{16}/.test(text)) return undefined;
-  try {
-    return JSON.stringify(JSON.parse(text), undefined, 2);
-  } catch {
-    return undefined;
-  }
+function textOfValue(value: Value): string | undefined {
+  return typeof value === 'string' ? value : textOf(value);
 }

@@ -76,10 +76,25 @@ export function keyPath(name: Name): string {
   return `/kv/${percent(binaryOf(name))}`;
 }
 
-/** Formats a key on one line: JSON-quoted if it has control characters, `base64:…` if it is not valid UTF-8. */
+/** Characters that cannot be seen, that a browser changes when it shows or copies them, or that a terminal acts on. */
+export const unsafe = /[^\P{Z} ]|[\p{C}\uFFFD]| (?= )/gu;
+
+/** The text as a string of JavaScript, in which every character can be seen. */
+export function literal(text: string): string {
+  return JSON.stringify(text).replace(unsafe, (letter) => `\\u{${letter.codePointAt(0)?.toString(16)}}`);
+}
+
+/** Formats a key on one line: quoted if it could be taken for another, `base64:…` if it is not valid UTF-8. */
 export function showKey({ key, keyBase64 }: Name): string {
   if (key === undefined) return `base64:${keyBase64}`;
-  return /\p{Cc}/u.test(key) || key.startsWith('base64:') ? JSON.stringify(key) : key;
+  return key.search(unsafe) >= 0 || /^base64:|^ | $/.test(key) ? literal(key) : key;
+}
+
+/** Formats the key of a path like {@link showKey}. */
+export function nameOf(path: string): string {
+  const binary = boundsOfPath(path).start;
+  const key = textOf(bytesOf(binary));
+  return showKey(key === undefined ? { keyBase64: btoa(binary) } : { key });
 }
 
 /** Formats the first `bytesMax` bytes as lines like `000000  68 65 6c 6c 6f  hello`. */
@@ -102,19 +117,4 @@ export function textOf(bytes: Uint8Array): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** A simple line diff. Each line starts with ` ` (unchanged), `-` (from `before`) or `+` (from `after`). */
-export function diffLines(before: string, after: string): readonly string[] {
-  const [old, now] = [before.split('\n'), after.split('\n')];
-  let start = 0;
-  while (start < old.length && start < now.length && old[start] === now[start]) start += 1;
-  let end = 0;
-  while (end < old.length - start && end < now.length - start && old.at(-1 - end) === now.at(-1 - end)) end += 1;
-  return [
-    ...old.slice(0, start).map((line) => ` ${line}`),
-    ...old.slice(start, old.length - end).map((line) => `-${line}`),
-    ...now.slice(start, now.length - end).map((line) => `+${line}`),
-    ...old.slice(old.length - end).map((line) => ` ${line}`),
-  ];
 }

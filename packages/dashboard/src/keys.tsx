@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { Changes } from './changes.js';
 import type { KeyProps } from './edited-key.js';
-import { baseOf, showKey } from './key.js';
+import { baseOf, boundsOfPath, nameOf, showKey, splitPath } from './key.js';
 import { KeyActions } from './key-actions.js';
 import { KeyList } from './key-list.js';
 import { KeyView } from './key-view.js';
@@ -85,8 +85,6 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
             isLocal={place.isLocal === true}
             key={baseOf(keyspace) + selected}
             path={baseOf(keyspace) + selected}
-            // With slots, the revision of the list says nothing about this key.
-            revision={keyspace === 'default' && mayList ? status.revision : status.polls}
             onDeleted={() => go({ selected: undefined })}
           />
         </div>
@@ -156,6 +154,8 @@ function Folders({ place }: { readonly place: KeyPlace }): JSX.Element {
 
 function Selected({ isLocal, ...props }: KeyProps & { readonly isLocal: boolean }): JSX.Element {
   const { path } = props;
+  if (!may(useMe(), 'read', splitPath(path).keyspace, boundsOfPath(path)))
+    return <p class="panel">You may not read the key {nameOf(path)}. Ask root for a grant.</p>;
   // Browsers resolve `.` and `..` path segments, even percent-encoded ones.
   if (new URL(path, location.href).pathname === path) return isLocal ? <LocalKey {...props} /> : <KeyView {...props} />;
   return (

@@ -11,10 +11,36 @@ export interface Lifetime {
   readonly text: string;
 }
 
-/** The query string for a PUT. If `lifetime` is undefined, the key keeps its current expiry. */
-export function queryOf(lifetime: Lifetime | undefined): string {
-  if (lifetime === undefined) return '?ttl=keep';
-  return lifetime.kind === 'never' ? '' : `?${lifetime.kind}=${encodeURIComponent(lifetime.text.trim())}`;
+export interface Expiry {
+  readonly lease: string | undefined;
+  /** When the key or its lease expires, on the `performance.now()` clock. */
+  readonly expiresAtMs: number | undefined;
+}
+
+/** Two reads of one expiry differ by the time that they take. */
+const SAME_EXPIRY_MS = 1_000;
+
+export function hasExpiry({ lease, expiresAtMs }: Expiry): boolean {
+  return (expiresAtMs ?? lease) !== undefined;
+}
+
+export function isSameExpiry(a: Expiry, b: Expiry): boolean {
+  if ((a.lease ?? b.lease) !== undefined || !hasExpiry(a)) return a.lease === b.lease && hasExpiry(a) === hasExpiry(b);
+  return Math.abs((a.expiresAtMs ?? 0) - (b.expiresAtMs ?? Infinity)) < SAME_EXPIRY_MS;
+}
+
+/** What the field must say to give a key this expiry. If its time has passed, the user has to type a new one. */
+export function lifetimeOf({ lease, expiresAtMs }: Expiry): Lifetime {
+  if (lease !== undefined) return { kind: 'lease', text: lease };
+  if (expiresAtMs === undefined) return { kind: 'never', text: '' };
+  const seconds = Math.floor((expiresAtMs - performance.now()) / 1_000);
+  return { kind: 'ttl', text: seconds > 0 ? `${seconds}s` : '' };
+}
+
+/** The query string for a PUT. */
+export function queryOf(lifetime: Lifetime): string {
+  const text = lifetime.text.trim();
+  return lifetime.kind === 'never' || /^never$/i.test(text) ? '' : `?${lifetime.kind}=${encodeURIComponent(text)}`;
 }
 
 /** The message for an invalid TTL or lease. Undefined for any other error. */
@@ -22,52 +48,44 @@ export function lifetimeProblemOf(error: unknown): string | undefined {
   if (!(error instanceof RequestError)) return undefined;
   if (error.code === 'LEASE_NOT_FOUND') return 'There is no such lease. It may have expired.';
   if (error.code === 'CROSS_SLOT') return error.message;
-  if (error.field === 'lease') return 'Enter a lease ID: a whole number.';
-  return error.field === 'ttl' ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d.' : undefined;
+  // In a transaction, the field is `then[0].ttl`.
+  const field = error.field?.split('.').at(-1);
+  if (field === 'lease') return 'Enter a lease ID: a whole number.';
+  return field === 'ttl' ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d, or never.' : undefined;
 }
 
-interface TimeLeftProps {
-  /** On the `performance.now()` clock. */
-  readonly expiresAtMs: number;
-  readonly onExpire: () => void;
-}
-
-export function TimeLeft({ expiresAtMs, onExpire }: TimeLeftProps): JSX.Element {
-  const [leftMs, setLeftMs] = useState(expiresAtMs - performance.now());
+/** Such as `expires in 5 s`. It counts down. */
+export function ExpiryText({ lease, expiresAtMs }: Expiry): JSX.Element {
+  const [, setState] = useState({});
   useEffect(() => {
-    const update = (): void => setLeftMs(expiresAtMs - performance.now());
-    update();
-    const timer = setInterval(update, 1_000);
+    const timer = setInterval(() => setState({}), 1_000);
     return () => clearInterval(timer);
-  }, [expiresAtMs]);
-  const isExpired = leftMs <= 0;
-  useEffect(() => {
-    if (isExpired) onExpire();
-  }, [isExpired]);
-  return <>{duration(Math.max(0, leftMs))}</>;
+  }, []);
+  const left = expiresAtMs === undefined ? '' : ` in ${duration(Math.max(0, expiresAtMs - performance.now()))}`;
+  if (lease === undefined) return <>{left ? `expires${left}` : 'never expires'}</>;
+  return <>{`expires with lease ${lease}${left && `${left} unless the lease is kept alive`}`}</>;
 }
 
 interface FieldProps {
   readonly keyspace: string;
   readonly lifetime: Lifetime | undefined;
-  /** True if the stored key has a TTL or a lease. */
-  readonly hasExpiry: boolean;
+  readonly stored: Expiry;
   readonly problem: string | undefined;
   readonly onChange: (lifetime: Lifetime | undefined) => void;
 }
 
-export function LifetimeField({ keyspace, lifetime, hasExpiry, problem, onChange }: FieldProps): JSX.Element {
-  const kind = lifetime?.kind ?? (hasExpiry ? 'keep' : 'never');
+export function LifetimeField({ keyspace, lifetime, stored, problem, onChange }: FieldProps): JSX.Element {
+  const kind = lifetime?.kind ?? (hasExpiry(stored) ? 'keep' : 'never');
   const choose = (chosen: string): void => {
     if (chosen === 'ttl' || chosen === 'lease') onChange({ kind: chosen, text: '' });
-    else onChange(chosen === 'never' && hasExpiry ? { kind: 'never', text: '' } : undefined);
+    else onChange(chosen === 'never' && hasExpiry(stored) ? { kind: 'never', text: '' } : undefined);
   };
   return (
     <div class="lifetime">
       <label>
         Expires{' '}
         <select value={kind} onChange={({ currentTarget }) => choose(currentTarget.value)}>
-          {hasExpiry && <option value="keep">as before</option>}
+          {hasExpiry(stored) && <option value="keep">as it does now</option>}
           <option value="never">never</option>
           <option value="ttl">after a time</option>
           <option value="lease">with a lease</option>

@@ -1,29 +1,23 @@
 /** One key as the page's node has it, which needs no quorum. */
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
 import type { KeyProps } from './edited-key.js';
 import { Coloured } from './json.js';
-import { hexDump, textOf } from './key.js';
-import { nameOf } from './key-view.js';
-import { messageOf, request } from './request.js';
+import { hexDump, nameOf, textOf } from './key.js';
+import { request } from './request.js';
+import { usePolled } from './section.js';
 
-export function LocalKey({ path, revision }: KeyProps): JSX.Element {
-  const [shown, show] = useState<{ readonly text?: string; readonly problem?: string }>({});
-  useEffect(() => {
-    request(`${path}?serializable`)
-      .then(async (response) => new Uint8Array(await response.arrayBuffer()))
-      .then(
-        (bytes) => show({ text: textOf(bytes) ?? hexDump(bytes) }),
-        (error: unknown) => show({ problem: messageOf(error) }),
-      );
-  }, [revision]);
+export function LocalKey({ path }: KeyProps): JSX.Element {
+  const [text, problem] = usePolled(async () => {
+    const bytes = new Uint8Array(await (await request(`${path}?serializable`)).arrayBuffer());
+    return textOf(bytes) ?? hexDump(bytes);
+  });
   return (
     <section class="panel key">
       <h2>{nameOf(path)}</h2>
-      <p class="degraded">{shown.problem ?? 'This node’s copy: it may be out of date.'}</p>
-      {shown.text !== undefined && (
+      <p class="degraded">{problem ?? 'This node’s copy: it may be out of date.'}</p>
+      {text !== undefined && (
         <pre tabIndex={0}>
-          <Coloured text={shown.text} />
+          <Coloured text={text} />
         </pre>
       )}
     </section>

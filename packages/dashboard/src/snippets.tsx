@@ -1,18 +1,11 @@
 /** Shell commands and code that read a key, for the user to copy. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { baseOf, boundsOfPath, bytesOf, percent, splitPath, textOf } from './key.js';
+import { baseOf, boundsOfPath, bytesOf, literal, percent, splitPath, textOf, unsafe } from './key.js';
 
 /** Quotes text for `sh`, where everything between single quotes is literal. */
 function quoted(text: string): string {
   return /^[\w/.:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
-}
-
-/** Characters that cannot be seen, that a browser changes when it copies them, or that a terminal acts on. */
-const unsafe = /[^\P{Z} ]|[\p{C}\uFFFD]| (?= )/gu;
-
-function literal(text: string): string {
-  return JSON.stringify(text).replace(unsafe, (letter) => `\\u{${letter.codePointAt(0)?.toString(16)}}`);
 }
 
 export function snippetsOf(
@@ -63,7 +56,7 @@ export function Snippets({ path }: { readonly path: string }): JSX.Element {
       <summary>In a shell or program</summary>
       {Object.entries(snippetsOf(path, location)).map(([name, text]) => (
         <div key={name} class="snippet">
-          <pre>{text}</pre>
+          <pre tabIndex={0}>{text}</pre>
           <button
             type="button"
             onClick={({ currentTarget }) => copy(currentTarget.previousElementSibling) && setCopied(name)}
