@@ -22,13 +22,13 @@ test('each operation of a batch counts as a request', { skip }, async (t) => {
   const kv = await connect(`127.0.0.1:${port}`);
   t.after(() => kv.close());
   const page = await open(t);
-  // The client sends them as one batch, or a few.
+  // The client sends them as a few batches. The demo's own samples are too few to reach this rate.
   let writes = Promise.resolve([]);
-  const write = () => (writes = Promise.all(Array.from({ length: 200 }, (_, at) => kv.set(`batch/${at}`, 'v'))));
+  const write = () => (writes = Promise.all(Array.from({ length: 2_000 }, (_, at) => kv.set(`batch/${at}`, 'v'))));
   const timer = setInterval(write, 1_000);
   try {
     await figure(page, 'Requests per second')
-      .filter({ hasText: /^[12]\d\d(\.\d)?$/ })
+      .filter({ hasText: /^[12],\d{3}\b/ })
       .waitFor();
   } finally {
     clearInterval(timer);
@@ -37,7 +37,7 @@ test('each operation of a batch counts as a request', { skip }, async (t) => {
 });
 
 test('a full keyspace says what to do, and the timeline has its changes', { skip }, async (t) => {
-  const name = 'a-keyspace-with-a-name-that-is-wider-than-a-phone';
+  const name = 'akeyspacewithanamethatiswiderthanthescreenofaphone';
   await send('PUT', `/keyspaces/${name}`);
   await send('PUT', `/ks/${name}/kv/a`, 'v'.repeat(3_000));
   await send('POST', `/keyspaces/${name}?maxBytes=1KiB`);

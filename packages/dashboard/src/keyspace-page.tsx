@@ -59,7 +59,7 @@ export function KeyspacePage({ name, cluster, runner }: Props): JSX.Element {
         {keyspace.cache && <p>{cacheText(keyspace).join(' ')}</p>}
         <details>
           <summary>Commands</summary>
-          <pre>{commandsFor(keyspace).join('\n')}</pre>
+          <pre class="commands">{commandsFor(keyspace).join('\n')}</pre>
         </details>
       </section>
       {keyspace.shards.length > 0 && <Placement keyspace={keyspace} nodes={nodes} />}
