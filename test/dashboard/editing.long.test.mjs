@@ -151,6 +151,15 @@ test('a value that cannot be read again is marked until it can', { skip }, async
   await mark.waitFor({ state: 'detached' });
 });
 
+test('a node’s copy of a key follows its changes and its deletion', { skip }, async (t) => {
+  const page = await openKeys(t, 'copy=local&key=/kv/copy');
+  await node.set('copy', 'old');
+  await page.locator('.key pre').getByText('old').waitFor();
+  await node.delete('copy');
+  await page.getByText('It does not have this key').waitFor();
+  assert.equal(await page.locator('.key pre').count(), 0);
+});
+
 // This test turns rights on, so it is the last.
 test('a key whose right is revoked is hidden and no longer read; its draft waits', { skip }, async (t) => {
   await node.set('secret', 'old');

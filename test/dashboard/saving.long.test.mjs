@@ -1,6 +1,7 @@
 // Save, Save mine and Delete act once, on what the user saw, and say how they ended.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { requireSoon } from '../lib/until.mjs';
 import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
@@ -184,6 +185,10 @@ test('on a phone, a conflict comes into view, with only the lines that differ', 
     await page.locator('.diff').textContent(),
     /^… 38 unchanged lines\n line 38\n line 39\n−theirs\n\+line 40\n.*… 45 unchanged lines.*−line 90\n\+mine\n/s,
   );
+  await page.getByRole('combobox', { name: 'Expires' }).selectOption('ttl');
+  await page.getByRole('button', { name: 'Save mine' }).evaluate((button) => button.scrollIntoView(false));
+  await press(page, 'Save mine');
+  await requireSoon(() => isOnScreen(page.getByText('Enter a time')), 'the problem', { timeoutMs: 10_000 });
   await checkLooks(page, 'conflict');
 });
 

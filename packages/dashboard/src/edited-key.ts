@@ -221,6 +221,7 @@ export function useEditedKey(props: KeyProps): readonly [EditedKey | undefined, 
     setState({});
   };
   const save = async (): Promise<string | undefined> => {
+    setLifetimeProblem(undefined);
     try {
       const [now, isSaved] = await saveEdit(path, edit);
       setLatest(now);

@@ -200,7 +200,7 @@ function Conflict({ edited, before, isRepeated }: ConflictProps): JSX.Element {
         // A screen reader must not read the countdown each second.
         <p aria-live="off">
           {!isGone && ['The expiry has changed: the key now ', <ExpiryText key="expiry" {...stored} />, '. ']}
-          Your version gets the expiry that the form below has.
+          Check the field Expires below: it applies to your version.
         </p>
       )}
       <div class="buttons">

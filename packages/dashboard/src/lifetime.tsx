@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { RequestError, requestJson } from './request.js';
+import { Problem } from './form.js';
 import { duration } from './format.js';
 import { baseOf } from './key.js';
 
@@ -103,9 +104,7 @@ export function LifetimeField({ keyspace, lifetime, stored, problem, onChange }:
         />
       )}
       {lifetime?.kind === 'lease' && <Leases keyspace={keyspace} />}
-      <span id="lifetime-problem" class="danger" role="alert">
-        {problem}
-      </span>
+      <div id="lifetime-problem">{problem && <Problem text={problem} />}</div>
     </div>
   );
 }
