@@ -20,6 +20,7 @@ async function failJobs(queue, count, error, options) {
   await queue.work((job) => Promise.reject(error(job)), { signal: stop.signal, onError, ...options });
 }
 
+const noQuorum = { status: 503, json: { error: { code: 'UNAVAILABLE', message: 'no quorum' } } };
 const link = (page, name) => page.getByRole('link', { name, exact: true });
 const jobs = (page) => page.getByRole('list', { name: 'Jobs' }).getByRole('listitem');
 const idsOf = (page) => jobs(page).getByRole('link').allTextContents();
@@ -135,12 +136,12 @@ test('pause, resume, retry and delete do what the client does, and a failure say
   };
   await page.route('**/txn', dieAgain, { times: 1 });
   await pressFirst('Delete');
-  await page.getByText('Nothing was done, because the dead letter c has changed or is gone.').waitFor();
-  await page.route('**/txn', (route) => route.fulfill({ status: 503, body: 'no quorum' }), { times: 1 });
+  await page.getByText('“Delete: c of work in actions” failed: the dead letter has changed or is gone').waitFor();
+  await page.route('**/txn', (route) => route.fulfill(noQuorum), { times: 1 });
   await press(page, 'Retry all');
-  await page.getByRole('alert').getByText('“Retry all” failed: no quorum').waitFor();
+  await page.getByRole('alert').getByText('“Retry all of work in actions” failed: no quorum').waitFor();
   await press(page, 'Retry all');
-  await page.getByText('Retried 2 dead letters.').waitFor();
+  await page.getByText('Retried 2 dead letters of work in actions.').waitFor();
   assert.deepEqual(await queue.counts(), { waiting: 2, delayed: 0, active: 0, dead: 0 });
 });
 
@@ -170,7 +171,7 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
   page.once('dialog', (dialog) => dialog.dismiss());
   await press(page, 'Clear');
   await jobs(page).first().getByRole('button', { name: 'Run now' }).click();
-  await page.getByText('The job a&b+ #.png is due now.').waitFor();
+  await page.getByText('The job a&b+ #.png of up/loads? below é &?/ in steer is due now.').waitFor();
   await untilFigure(page, 'Waiting', '2');
   const questions = [];
   page.on('dialog', (dialog) => questions.push(dialog.message()) && dialog.accept());
@@ -181,9 +182,9 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
   ]) {
     await show(page, state, first);
     await press(page, 'Clear');
-    await page.getByText(`Deleted ${deleted}.`).waitFor();
+    await page.getByText(`Deleted ${deleted} of up/loads? below é &?/ in steer.`).waitFor();
   }
-  assert.equal(questions[0], 'Delete all waiting jobs (now 2) of up/loads? for good?');
+  assert.equal(questions[0], 'Delete all waiting jobs (now 2) of up/loads? below é &?/ in steer for good?');
   assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 1, dead: 0 });
   assert.equal((await other.counts()).waiting, 1);
   await running.done();
@@ -231,7 +232,7 @@ test('Delete cancels one job after a question, unless a worker was quicker', { s
   await remove('stays');
   page.on('dialog', (dialog) => dialog.accept());
   await remove('a&b+ #');
-  await page.getByText('Deleted a&b+ #.').waitFor();
+  await page.getByText('Deleted a&b+ # of reminders in cancel.').waitFor();
   await page.route(/id=taken/, (route) => queue.take().then(() => route.continue()));
   await remove('taken');
   await page.getByRole('alert').getByText('a worker holds the job "taken"').waitFor();
@@ -328,7 +329,7 @@ test('large jobs are not read whole, a large letter only once, and both are retr
   assert.ok(bytes < 2_000_000, `${bytes} bytes`);
   page.once('dialog', (dialog) => dialog.accept());
   await press(page, 'Retry all');
-  await page.getByText('Retried 2 dead letters.').waitFor();
+  await page.getByText('Retried 2 dead letters of files in large.').waitFor();
   const { jobs: waiting } = await queue.list('waiting', { limit: 2 });
   assert.ok(waiting.length === 2 && waiting.every(({ value }, at) => value === values[at]));
 });
@@ -388,7 +389,7 @@ test('100,000 waiting jobs and 3,000 dead letters come in pages, for few request
   await checkLooks(page, 'queue-large');
   page.once('dialog', (dialog) => dialog.accept());
   await press(page, 'Retry all');
-  await page.getByText('Retried 3,000 dead letters.').waitFor({ timeout: 90_000 });
+  await page.getByText('Retried 3,000 dead letters of orders in busy.').waitFor({ timeout: 90_000 });
   await untilFigure(page, 'Waiting', '103,000');
 });
 
@@ -412,7 +413,7 @@ test('the overview names a keyspace whose dead letters it cannot count', { skip 
   await (await keyspace(t, 'away')).queue('work').add(1);
   const page = await open(t);
   await page.getByRole('heading', { name: 'No dead letters', exact: true }).waitFor();
-  await page.route('**/ks/away/kv/**', (route) => route.fulfill({ status: 503, body: 'no quorum' }));
+  await page.route('**/ks/away/kv/**', (route) => route.fulfill(noQuorum));
   await page.reload();
   await page.getByText('Not all are counted in the keyspace away: no quorum').waitFor();
 });

@@ -175,7 +175,7 @@ test('a user with one queue sees only that, and changes it only with the right t
   await page.reload();
   page.once('dialog', (dialog) => dialog.accept());
   await press(page, 'Retry all');
-  await page.getByText('Retried 1 dead letter.').waitFor();
+  await page.getByText('Retried 1 dead letter of mail in jobs.').waitFor();
   // The page still shows the button, so it is the node that refuses.
   const revoke = async (route) => {
     await rights.post('roles/joe/revoke', { access: 'write', ...grant });
@@ -185,7 +185,7 @@ test('a user with one queue sees only that, and changes it only with the right t
   await press(page, 'Pause');
   await page
     .getByRole('alert')
-    .getByText(/^“Pause mail” failed: .*joe/)
+    .getByText(/^“Pause mail in jobs” failed: .*joe/)
     .waitFor();
   assert.deepEqual([await own.isPaused(), (await other.counts()).dead], [false, 1]);
 });

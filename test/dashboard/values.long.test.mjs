@@ -123,40 +123,6 @@ test('a key whose first read fails is loaded later', { skip }, async (t) => {
   assert.equal(await page.getByText('no quorum').count(), 0);
 });
 
-test('coordination shows who holds, waits and leads, also below a prefix', { skip }, async (t) => {
-  const lock = await node.lock('a/<b>');
-  const waiting = node.lock('a/<b>');
-  const shared = [await node.lock('two', { limit: 2 }), await node.lock('two', { limit: 2 })];
-  const moved = await Promise.all([node.lock('moved', { limit: 2 }), node.lock('moved', { limit: 2 })]);
-  const leadership = await node.elect('boss', 'ann');
-  // The search for prefixes must get past a large folder, and past the other keys of its own.
-  await node.setMany(['big/', 'é/a'].flatMap((start) => Array.from({ length: 450 }, (_, at) => [start + at, ''])));
-  const nested = await node.prefix('é/').lock('work');
-  const page = await open(t, { path: '#coordination' });
-  const times = String.raw`\d\d:\d\d:\d\d or earlier \d+ s of \d+ s`;
-  const who = String.raw`\S+ pid ${process.pid}`;
-  const locked = page.getByRole('row', { name: new RegExp(`^a/<b> ${who} ${times} ${lock.token} 1: ${who}$`) });
-  const lease = (await locked.getByRole('link').first().getAttribute('title')).slice('lease '.length);
-  await page.getByRole('row', { name: new RegExp(`^two 2: ${who} ?${who} ${times} ${shared[0].token} 0$`) }).waitFor();
-  // The names of these keys have the lease on which they waited.
-  await page.getByRole('row', { name: new RegExp(`^moved 2: .* or earlier – ${moved[0].token} 0$`) }).waitFor();
-  await page.getByRole('row', { name: new RegExp(`^boss ann ${times} ${leadership.token} 0$`) }).waitFor();
-  await page.getByRole('region', { name: 'Leases' }).getByRole('cell', { name: lease, exact: true }).waitFor();
-  await page.getByRole('link', { name: 'é/', exact: true }).click();
-  await page.getByRole('cell', { name: 'work', exact: true }).waitFor();
-  for (const held of [nested, ...shared, ...moved]) await held.release();
-  await lock.release();
-  await (await waiting).release();
-});
-
-test('a lock in a sharded keyspace is shown without its tag', { skip }, async (t) => {
-  await node.cluster.keyspaces.create('shop', { shards: 2 });
-  const lock = await node.keyspace('shop').lock('report');
-  const page = await open(t, { path: '#coordination?keyspace=shop' });
-  await page.getByRole('cell', { name: 'report', exact: true }).waitFor();
-  await lock.release();
-});
-
 test('a deleted key can be restored from its history', { skip }, async (t) => {
   await node.set('gone', 'one');
   await node.delete('gone');

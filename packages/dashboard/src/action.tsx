@@ -3,7 +3,7 @@
  * then. The time limit is that of its requests.
  */
 import type { ButtonHTMLAttributes, JSX } from 'preact';
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { mayHaveHappened, messageOf } from './request.js';
 
 export interface Action {
@@ -106,6 +106,17 @@ type ButtonProps = Omit<ButtonHTMLAttributes, 'title'> & Omit<Action, 'run'> & P
 /** Without `run`, it submits its form, which then calls {@link act} with the same title. */
 export function ActionButton({ title, question, run, ...button }: ButtonProps): JSX.Element {
   const isRunning = useIsRunning(title);
+  const element = useRef<HTMLButtonElement>(null);
+  // If the button goes or is disabled, its list or panel gets the focus. On another button, a second Enter would act.
+  useLayoutEffect(() => {
+    const own = element.current;
+    return () => {
+      const around = own === document.activeElement && own?.closest<HTMLElement>('ol, section, main');
+      if (!around) return;
+      if (!around.hasAttribute('tabindex')) around.tabIndex = -1;
+      around.focus({ preventScroll: true });
+    };
+  }, [button.disabled]);
   const onClick = (event: MouseEvent): void => {
     // A click by the keyboard has no detail.
     if (isRunning || (clickPause !== undefined && event.detail > 0)) event.preventDefault();
@@ -113,7 +124,7 @@ export function ActionButton({ title, question, run, ...button }: ButtonProps): 
   };
   // A button with `disabled` would lose the focus.
   const state = { 'aria-busy': isRunning, 'aria-disabled': isRunning || clickPause !== undefined };
-  return <button type={run ? 'button' : 'submit'} {...button} {...state} onClick={onClick} />;
+  return <button ref={element} type={run ? 'button' : 'submit'} {...button} {...state} onClick={onClick} />;
 }
 
 /** Stays at the edge of the screen, on every page. */

@@ -1,14 +1,24 @@
 /** The Coordination page: the locks, elections and leases of a keyspace. */
 import type { JSX } from 'preact';
-import { holdersIn, limitIn, processIn } from '@kvorum/protocol/internal/lock-value.js';
+import { askedAtMsIn, holdersIn, limitIn, processIn } from '@kvorum/protocol/internal/lock-value.js';
 import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
-import { clockTime, count, duration } from './format.js';
+import { ActionButton } from './action.js';
+import { count, dateAndTime, duration } from './format.js';
 import { baseOf, keyPath, type Row, showKey } from './key.js';
-import { type Me, useMe } from './me.js';
+import { mayUse, type Me, useMe } from './me.js';
 import { hashOf, keysOf } from './place.js';
 import { RecipePage, type RecipePlace } from './recipe-page.js';
-import { type Claim, type Folder, leaseOf, type Listed, readAll, readClaims, showName } from './recipes.js';
-import { requestJson } from './request.js';
+import {
+  type Claim,
+  type Folder,
+  leaseOf,
+  type Listed,
+  readAll,
+  readClaims,
+  showFullName,
+  showName,
+} from './recipes.js';
+import { requestJson, sendTxn } from './request.js';
 import { Section, TEXT_CHARS } from './section.js';
 import { Table } from './table.js';
 
@@ -18,7 +28,6 @@ const CLAIM_LEASES_MAX = 2_000;
 const CANDIDATES_SHOWN = 3;
 
 export function Coordination(place: RecipePlace): JSX.Element {
-  const me = useMe();
   return (
     <RecipePage
       {...place}
@@ -28,87 +37,100 @@ export function Coordination(place: RecipePlace): JSX.Element {
     >
       {([locks, elections], keyspace) => (
         <>
-          {locks && <Claims folder={locks} title="Locks" owner="Held by" />}
-          {elections && <Claims folder={elections} title="Elections" owner="Leader" />}
-          {maySeeLeases(me) && <Leases keyspace={keyspace} />}
+          {locks && <Claims folder={locks} isLock />}
+          {elections && <Claims folder={elections} isLock={false} />}
+          <Leases keyspace={keyspace} />
         </>
       )}
     </RecipePage>
   );
 }
 
-function maySeeLeases(me: Me): boolean {
-  return me.isRoot || me.user !== null;
-}
-
-interface Held extends Claim {
-  /** Only a semaphore has more than one. The time, the lease and the token are those of the first. */
-  readonly holders: readonly Row[];
-  /** When this page first saw the owner. A node does not keep the time of a write. */
-  readonly seenMs: number;
+/** One who holds a lock or leads. Only a semaphore has several. */
+interface Holder {
+  readonly name: string;
+  readonly row: Row;
   readonly lease: Lease | undefined;
+  /** Those who wait for the same name. Only its first holder has them. */
+  readonly waiting: readonly Row[] | undefined;
 }
 
-interface ClaimsProps {
-  readonly folder: Folder;
-  readonly title: string;
-  /** The heading for the first in line. */
-  readonly owner: string;
-}
-
-function Claims({ folder, title, owner: heading }: ClaimsProps): JSX.Element {
-  const { keyspace, below, prefix } = folder;
-  const isLock = prefix === below + recipeFolders.lock;
+function Claims({ folder, isLock }: { readonly folder: Folder; readonly isLock: boolean }): JSX.Element {
+  const { keyspace, prefix } = folder;
   const me = useMe();
-  const read = async (known: readonly Held[]): Promise<Listed<Held>> => {
+  const read = async (): Promise<Listed<Holder>> => {
     const { items, hasMore } = await readAll(folder, (part) => readClaims(folder, part));
-    const all = items.length > 0 && maySeeLeases(me) ? await readLeases(keyspace, CLAIM_LEASES_MAX) : [];
+    const all = items.length > 0 ? await readLeases(me, keyspace, CLAIM_LEASES_MAX) : [];
     const leases = new Map(all.map((lease) => [lease.id, lease]));
-    const seen = new Map(known.map(({ line, seenMs }) => [line[0]?.key, seenMs]));
-    const held = items.map(({ name, line }) => {
-      const lease = leases.get((line[0] && leaseOf(line[0])) ?? '');
-      const holders = holdersIn(line, ({ preview = '' }) => (isLock ? limitIn(preview) : 1));
-      return { name, line, holders, lease, seenMs: seen.get(line[0]?.key) ?? Date.now() };
-    });
-    return { items: held, hasMore };
+    const holdersOf = ({ name, line }: Claim): Holder[] =>
+      holdersIn(line, ({ preview = '' }) => (isLock ? limitIn(preview) : 1)).map((row, at, { length }) => {
+        return { name, row, lease: leases.get(leaseOf(row) ?? ''), waiting: at === 0 ? line.slice(length) : undefined };
+      });
+    return { items: items.flatMap(holdersOf), hasMore };
   };
-  // A lock of 0.6.0 names no process. Its lease tells the programs apart.
-  const link = (row: Row): JSX.Element => {
-    const lease = leaseOf(row);
-    const said = isLock ? processIn(row.preview ?? '') : row.preview;
-    const name = said || (lease === undefined ? row.key?.split('/').at(-1) : `lease ${lease}`);
-    const href = hashOf({ ...keysOf(keyspace), prefix, selected: keyPath(row) });
-    return (
-      <a key={row.key} title={lease && `lease ${lease}`} href={href}>
-        {showKey({ key: name?.slice(0, TEXT_CHARS) ?? '' })}
-      </a>
-    );
-  };
-  const links = (rows: readonly Row[]): JSX.Element => (
-    <>
-      {count(rows.length)}
-      {rows.length > 0 && ': '}
-      {rows.slice(0, CANDIDATES_SHOWN).map(link)}
-      {rows.length > CANDIDATES_SHOWN && '…'}
-    </>
+  const hrefOf = (row: Row): string => hashOf({ ...keysOf(keyspace), prefix, selected: keyPath(row) });
+  const link = (row: Row): JSX.Element => (
+    <a key={row.key} title={leaseOf(row) && `lease ${leaseOf(row)}`} href={hrefOf(row)}>
+      {showCandidate(row, isLock)}
+    </a>
   );
+  const title = isLock ? 'Locks' : 'Elections';
+  const columns = ['Name', ...(isLock ? ['Held by', 'Asked'] : ['Leader']), 'Lease left', 'Token', 'Waiting'];
   return (
     <Section title={title} read={read}>
-      {(claims) => (
-        <Table label={title} columns={['Name', heading, 'Since', 'Lease left', 'Token', 'Waiting']}>
-          {claims.map(({ name, line, holders, seenMs, lease }) => (
-            <tr key={name}>
+      {(holders) => (
+        <Table label={title} columns={columns}>
+          {holders.map(({ name, row, lease, waiting }) => (
+            <tr key={`${row.key} ${row.createRevision}`}>
               <td title={name}>{showName(keyspace, name)}</td>
-              <td>{holders.length > 1 ? links(holders) : holders.map(link)}</td>
-              <td title="When this page first saw it">{clockTime(seenMs)} or earlier</td>
-              <td>{lease ? `${duration(lease.remainingMs)} of ${duration(lease.ttlMs)}` : '–'}</td>
-              <td>{holders[0]?.createRevision}</td>
-              <td>{links(line.slice(holders.length))}</td>
+              <td>
+                {link(row)}
+                {isLock && mayUse(me, 'write', keyspace, row.key ?? '') && (
+                  <Release folder={folder} name={name} row={row} lease={lease} />
+                )}
+              </td>
+              {isLock && <td>{showAsked(row)}</td>}
+              <td>{lease ? `${duration(lease.remainingMs)} of ${duration(lease.ttlMs)}` : 'unknown'}</td>
+              <td>{row.createRevision}</td>
+              <td>
+                {waiting && `${count(waiting.length)}${waiting.length > 0 ? ': ' : ''}`}
+                {waiting?.slice(0, CANDIDATES_SHOWN).map(link)}
+                {waiting && waiting.length > CANDIDATES_SHOWN && '…'}
+              </td>
             </tr>
           ))}
         </Table>
       )}
     </Section>
+  );
+}
+
+/** Clients of 0.6.0 and of etcd name no process. The lease tells them apart. */
+function showCandidate(row: Row, isLock: boolean): string {
+  const lease = leaseOf(row);
+  const id = lease === undefined ? row.key?.split('/').at(-1) : `lease ${lease}`;
+  const said = isLock ? processIn(row.preview ?? '') : row.preview;
+  return showKey({ key: (said || `unknown (${id})`).slice(0, TEXT_CHARS) });
+}
+
+function showAsked({ preview = '' }: Row): string {
+  const atMs = askedAtMsIn(preview);
+  return atMs === undefined ? 'unknown' : dateAndTime(atMs);
+}
+
+function Release({ folder, name, row, lease }: Omit<Holder, 'waiting'> & { readonly folder: Folder }): JSX.Element {
+  const { key, createRevision } = row;
+  const what = `the lock ${showFullName(folder, name)}, held by ${showCandidate(row, true)} with the token ${createRevision}`;
+  const ttl = lease ? ` (${duration(lease.ttlMs)})` : '';
+  const warning = `The next in line starts at once. The holder may go on for up to its ttl${ttl}, and a client of 0.6.0 or of etcd for ever. Stop its process first if you can.`;
+  const run = async (): Promise<string> => {
+    if (await sendTxn(folder.keyspace, [{ key, createRevision }], [{ delete: key }])) return `Released ${what}.`;
+    throw new Error('this holder no longer has the lock, so nothing was done');
+  };
+  return (
+    <ActionButton title={`Release ${what}`} question={`Release ${what}?\n\n${warning}`} run={run} class="destructive">
+      Release
+    </ActionButton>
   );
 }
 
@@ -119,17 +141,24 @@ interface Lease {
   readonly owner?: string;
 }
 
-async function readLeases(keyspace: string, limit: number): Promise<readonly Lease[]> {
+/** Only root gets those of other users. */
+async function readLeases(me: Me, keyspace: string, limit: number): Promise<readonly Lease[]> {
+  if (!me.isRoot && me.user === null) return [];
   return (await requestJson<{ readonly leases: readonly Lease[] }>(`${baseOf(keyspace)}/leases?limit=${limit}`)).leases;
 }
 
 function Leases({ keyspace }: { readonly keyspace: string }): JSX.Element {
+  const me = useMe();
   const read = async (): Promise<Listed<Lease>> => {
-    const leases = await readLeases(keyspace, LEASES_MAX + 1);
+    const leases = await readLeases(me, keyspace, LEASES_MAX + 1);
     return { items: leases.slice(0, LEASES_MAX), hasMore: leases.length > LEASES_MAX };
   };
   return (
-    <Section title="Leases" read={read}>
+    <Section
+      title="Leases"
+      read={read}
+      note={me.isRoot ? undefined : 'The leases of others are hidden. Root sees all.'}
+    >
       {(leases) => (
         <Table label="Leases" columns={['ID', 'Time to live', 'Left', 'Owner']}>
           {leases.map(({ id, ttlMs, remainingMs, owner }) => (

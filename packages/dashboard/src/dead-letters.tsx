@@ -7,7 +7,7 @@ import { showKey } from './key.js';
 import { type Me, useMe } from './me.js';
 import { hashOfQueue } from './place.js';
 import type { Queue } from './queue-calls.js';
-import { findPrefixes, folderOf, maySeeRecipes, readableIn, showName } from './recipes.js';
+import { findPrefixes, folderOf, maySeeRecipes, type Prefixes, showName } from './recipes.js';
 import { messageOf } from './request.js';
 import { usePolled } from './section.js';
 import { countLetters, findQueues } from './stored-queues.js';
@@ -15,8 +15,6 @@ import { Table } from './table.js';
 
 /** The overview stays open for days, so it reads rarely, and one request at a time. */
 const EVERY_MS = 15_000;
-/** The search for prefixes costs most. */
-const PREFIXES_MS = 600_000;
 const ROWS_MAX = 8;
 
 interface Letters {
@@ -25,30 +23,28 @@ interface Letters {
   readonly hasQueues: boolean;
   /** Why a keyspace is not counted, or only in part. */
   readonly gaps: ReadonlyMap<string, string>;
-  readonly prefixes: ReadonlyMap<string, { readonly found: readonly string[]; readonly atMs: number }>;
+  readonly prefixes: ReadonlyMap<string, Prefixes>;
 }
 
 /** Shows nothing in a cluster without queues. */
 export function DeadLetters({ keyspaces }: { readonly keyspaces: readonly KeyspaceInfo[] }): JSX.Element | null {
   const me = useMe();
-  // A cache holds no queues.
-  const searched = keyspaces.filter(
-    ({ name, state, keys, quota }) =>
-      state === 'active' && keys > 0 && (quota?.whenFull ?? 'refuse') === 'refuse' && maySeeRecipes(me, name),
-  );
+  const searched = keyspaces.filter((each) => mayHaveQueues(each) && maySeeRecipes(me, each.name));
   const [letters] = usePolled<Letters>(
     (known, signal) => readLetters(me, searched, known, signal),
     searched.length,
     EVERY_MS,
   );
   if (letters === undefined || (!letters.hasQueues && letters.gaps.size === 0)) return null;
-  const { queues, gaps } = letters;
+  const { queues, gaps, prefixes } = letters;
   const total = queues.reduce((sum, { dead }) => sum + dead, 0);
-  const none = gaps.size === 0 ? 'No dead letters' : 'No dead letters found';
+  const skipped = [...prefixes].flatMap(([keyspace, { isIncomplete }]) => (isIncomplete ? keyspace : []));
+  const isComplete = gaps.size === 0 && skipped.length === 0;
+  const none = isComplete ? 'No dead letters' : 'No dead letters found';
   return (
     <section class="panel coordination queues" aria-label="Dead letters">
       <h2 class={total > 0 ? 'danger' : ''}>
-        {total > 0 ? counted(total, 'dead letter') : none}
+        {total > 0 ? `${isComplete ? '' : 'At least '}${counted(total, 'dead letter')}` : none}
         {!me.isRoot && <span class="quiet"> in the queues that you may read</span>}
       </h2>
       {queues.length > 0 && (
@@ -76,8 +72,19 @@ export function DeadLetters({ keyspaces }: { readonly keyspaces: readonly Keyspa
           : {why}
         </p>
       ))}
+      {skipped.length > 0 && (
+        <p class="quiet">
+          The search for queues was incomplete in the {named('keyspace', skipped)}, because there are too many keys.
+        </p>
+      )}
     </section>
   );
+}
+
+/** A cache holds no queues. The keys of a shard that is down may not be counted. */
+function mayHaveQueues({ state, keys, quota, shards }: KeyspaceInfo): boolean {
+  const mayHaveKeys = keys > 0 || shards.some(({ hasMajority }) => !hasMajority);
+  return state === 'active' && mayHaveKeys && (quota?.whenFull ?? 'refuse') === 'refuse';
 }
 
 async function readLetters(
@@ -88,16 +95,11 @@ async function readLetters(
 ): Promise<Letters> {
   const queues: Letters['queues'][number][] = [];
   const gaps = new Map<string, string>();
-  const prefixes = new Map(known?.prefixes);
-  const prefixesOf = async (keyspace: string): Promise<readonly string[]> => {
-    const before = prefixes.get(keyspace);
-    if (before !== undefined && Date.now() - before.atMs < PREFIXES_MS) return before.found;
-    const found = await findPrefixes(keyspace, readableIn(me, keyspace, ''), [recipeFolders.queue]);
-    prefixes.set(keyspace, { found, atMs: Date.now() });
-    return found;
-  };
+  const prefixes = new Map<string, Prefixes>();
   const search = async (keyspace: string): Promise<void> => {
-    for (const below of new Set(['', ...(await prefixesOf(keyspace))])) {
+    const searched = await findPrefixes(me, keyspace, [recipeFolders.queue], known?.prefixes.get(keyspace));
+    prefixes.set(keyspace, searched);
+    for (const below of new Set(['', ...searched.found])) {
       const folder = folderOf(me, keyspace, below, recipeFolders.queue);
       const { items, hasMore } = folder ? await findQueues(folder) : { items: [], hasMore: false };
       if (hasMore) gaps.set(keyspace, 'there are too many queues');

@@ -93,7 +93,11 @@ export function keyPlaceOf(query: string | undefined): KeyPlace {
 
 /** @param isTyping replaces the history entry, so that the Back button does not step through every keystroke */
 export function goTo(place: KeyPlace, isTyping: boolean): void {
-  const hash = hashOf(place);
+  goToHash(hashOf(place), isTyping);
+}
+
+/** Tells the page at once. The browser's own event comes later, when a field may have got more letters. */
+export function goToHash(hash: string, isTyping: boolean): void {
   history[isTyping || hash === location.hash ? 'replaceState' : 'pushState'](undefined, '', hash);
   dispatchEvent(new HashChangeEvent('hashchange'));
 }

@@ -132,9 +132,10 @@ function pathOf(keyspace: string, { prefix = '', start, end, revision }: Range):
 }
 
 function keyValueOf(row: Row, revision: number): KeyValue {
-  const { value, preview, valueBase64, modRevision, createRevision = 0, version = 0, expiresAt } = row;
+  const { value, preview, size = 0, valueBase64, modRevision, createRevision = 0, version = 0, expiresAt } = row;
   const key = bytesOf(binaryOf(row));
-  const bytes = valueBase64 === undefined ? new TextEncoder().encode(value ?? preview) : bytesOf(atob(valueBase64));
+  const text = value ?? (binaryOf({ key: preview ?? '' }).length < size ? `${preview ?? ''}…` : preview);
+  const bytes = valueBase64 === undefined ? new TextEncoder().encode(text) : bytesOf(atob(valueBase64));
   const expiresAtMs = expiresAt === undefined ? 0 : Date.parse(expiresAt);
   return listedRow(key, { value: bytes, modRevision, createRevision, version, expiresAtMs }, revision);
 }

@@ -11,6 +11,7 @@ import { keyPath, showKey } from './key.js';
 import { Pager } from './pager.js';
 import { hashOf, keysOf } from './place.js';
 import type { LargeRows, Queue } from './queue-calls.js';
+import { showFullName } from './recipes.js';
 import { TEXT_CHARS, usePolled } from './section.js';
 import {
   cancelJob,
@@ -43,7 +44,7 @@ export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: 
 /** Follows one job through its states, up to its result. */
 export function JobById({ queue, id, mayChange }: JobsProps & { readonly id: string }): JSX.Element {
   const [found, problem] = usePolled<FoundJob>((known) => readJob(queue, id, known?.rows));
-  const shown = showKey({ key: id });
+  const shown = showKey({ key: found?.id ?? id });
   return (
     <>
       {problem && <p class="danger">{problem}</p>}
@@ -104,7 +105,7 @@ function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
   const shown = page?.after === after ? page : undefined;
   return (
     <>
-      <Pager starts={starts} next={shown?.cursor} onChange={setStarts} />
+      <Pager starts={starts} next={shown?.cursor} isEmpty={shown?.items.length === 0} onChange={setStarts} />
       {problem && <p class="danger">{problem}</p>}
       {shown === undefined && !problem && <p class="quiet">Loading …</p>}
       {shown?.items.length === 0 && <p class="quiet">{starts.length === 0 ? 'None.' : 'None on this page.'}</p>}
@@ -148,9 +149,9 @@ function JobItem({ queue, job, rows, mayChange, showsState }: JobItemProps): JSX
         {mayChange && job.state !== 'active' && <Buttons queue={queue} job={job} rows={rows} mayChange={mayChange} />}
       </div>
       <Value json={json} />
-      {progress !== undefined && (
+      {typeof progress === 'string' && (
         <p>
-          Progress: <Value json={JSON.stringify(progress)} />
+          Progress: <Value json={progress} />
         </p>
       )}
       {error !== undefined && (
@@ -166,7 +167,7 @@ function JobItem({ queue, job, rows, mayChange, showsState }: JobItemProps): JSX
 }
 
 function Buttons({ queue, job: { id, state, value }, rows }: JobItemProps): JSX.Element {
-  const shown = showKey({ key: id });
+  const shown = `${showKey({ key: id })} of ${showFullName(queue, queue.name)}`;
   const change = (done: string, writesOf: typeof retryWrites) => async (): Promise<string> => {
     if (await changeLetter(queue, value.keys, rows, writesOf)) return `${done} ${shown}.`;
     throw new Error('the dead letter has changed or is gone, so nothing was done');

@@ -13,11 +13,11 @@ import { mayUse, useMe } from './me.js';
 import { hashOfJob, hashOfQueue, hashOfRecipes, jobIdOf } from './place.js';
 import { callOf, type Queue } from './queue-calls.js';
 import { JobById, Jobs, Repeating } from './queue-jobs.js';
-import { showName } from './recipes.js';
-import { messageOf } from './request.js';
+import { showFullName, showName } from './recipes.js';
 import { usePolled } from './section.js';
 import {
   clearState,
+  findStored,
   readAgeMs,
   readFirstState,
   readSummary,
@@ -40,33 +40,36 @@ interface Props {
   readonly state: string | undefined;
 }
 
-export function QueuePage(props: Props): JSX.Element {
-  const { keyspace, prefix, below } = props.queue;
-  const mayRead = mayUse(useMe(), 'read', keyspace, prefix);
+export function QueuePage({ queue: given, state }: Props): JSX.Element {
+  const { keyspace, below } = given;
+  const me = useMe();
+  const mayRead = ({ prefix }: Queue): boolean => mayUse(me, 'read', keyspace, prefix);
+  const [queue, problem] = usePolled<Queue>(async (known) => (known && mayRead(known) ? known : findStored(me, given)));
   return (
     <div class="queues">
       <p class="way">
         <a href={hashOfRecipes('queues', keyspace, below)}>Queues</a> in the keyspace {keyspace}
         {below !== '' && `, below ${showKey({ key: below })}`}
       </p>
-      {mayRead ? <ReadableQueue {...props} /> : <p class="panel">You may not read this queue.</p>}
+      {queue === undefined && <p class="quiet">{problem ?? 'Loading …'}</p>}
+      {queue && !mayRead(queue) && <p class="panel">You may not read this queue.</p>}
+      {queue && mayRead(queue) && <ReadableQueue key={queue.name} queue={queue} state={state} />}
     </div>
   );
 }
 
 function ReadableQueue({ queue, state }: Props): JSX.Element {
   const me = useMe();
-  const name = showName(queue.keyspace, queue.name);
+  const name = showFullName(queue, queue.name);
   const [summary, problem] = usePolled(() => readSummary(queue));
   const [ageMs, ageProblem] = usePolled(() => readAgeMs(queue));
   const mayChange = mayUse(me, 'write', queue.keyspace, queue.prefix);
   const toggle = summary?.isPaused ? 'Resume' : 'Pause';
+  const pause = (isPaused: boolean) => (): Promise<string> =>
+    setPaused(queue, isPaused).then(() => `${toggle}d ${name}.`);
   const retryAll = async (): Promise<string> => {
-    try {
-      return `Retried ${counted(await retryAllLetters(callOf(queue), (id) => retryInGroup(queue, id)), 'dead letter')}.`;
-    } catch (cause) {
-      throw new Error(`${messageOf(cause)}. Letters that were retried before this stay in the queue`, { cause });
-    }
+    const retried = await retryAllLetters(callOf(queue), (id) => retryInGroup(queue, id));
+    return `Retried ${counted(retried, 'dead letter')} of ${name}.`;
   };
   const figures = {
     ...Object.fromEntries(jobStates.map((each) => [stateTitles[each], summary !== undefined && count(summary[each])])),
@@ -76,11 +79,11 @@ function ReadableQueue({ queue, state }: Props): JSX.Element {
     <>
       <div class="buttons title">
         <h1 title={queue.name}>
-          {name} {summary?.isPaused && <span class="badge degraded">paused</span>}
+          {showName(queue.keyspace, queue.name)} {summary?.isPaused && <span class="badge degraded">paused</span>}
         </h1>
         <span class="buttons">
           {summary && mayUse(me, 'write', queue.keyspace, pauseKey(queue.prefix)) && (
-            <ActionButton title={`${toggle} ${name}`} run={() => setPaused(queue, !summary.isPaused)}>
+            <ActionButton title={`${toggle} ${name}`} run={pause(!summary.isPaused)}>
               {toggle}
             </ActionButton>
           )}
@@ -180,9 +183,10 @@ interface ClearProps {
 
 function Clear({ queue, state, jobs }: ClearProps): JSX.Element {
   const noun = state === 'dead' ? 'dead letter' : `${state} job`;
-  const name = showName(queue.keyspace, queue.name);
+  const name = showFullName(queue, queue.name);
   const question = `Delete all ${noun}s (now ${count(jobs)}) of ${name} for good?`;
-  const clear = async (): Promise<string> => `Deleted ${counted(await clearState(queue, state), noun)}.`;
+  const clear = async (): Promise<string> =>
+    `Deleted ${counted(await clearState(queue, state, jobs), noun)} of ${name}.`;
   return (
     <ActionButton
       title={`Clear the ${noun}s of ${name}`}

@@ -50,7 +50,7 @@ function QueueList({ folder }: { readonly folder: Folder }): JSX.Element {
     <section class="panel coordination queues counts">
       {problem && <p class="danger">{problem}</p>}
       {shown === undefined && !problem && <p class="quiet">Loading …</p>}
-      {shown?.queues.length === 0 && <p class="quiet">None. A queue is listed while it has jobs.</p>}
+      {shown?.queues.length === 0 && <p class="quiet">None with this prefix. A queue is listed while it has jobs.</p>}
       {shown !== undefined && shown.queues.length > 0 && (
         <Table label="Queues" columns={['Name', ...jobStates.map((state) => stateTitles[state]), 'Oldest waiting']}>
           {shown.queues.map((queue) => (
@@ -75,7 +75,7 @@ function QueueList({ folder }: { readonly folder: Folder }): JSX.Element {
           ))}
         </Table>
       )}
-      <Pager starts={starts} next={shown?.next} onChange={setStarts} />
+      <Pager starts={starts} next={shown?.next} isEmpty={shown?.queues.length === 0} onChange={setStarts} />
       {shown?.hasMore && shown.next === undefined && (
         <p class="quiet">
           There are more queues than this page finds. <code>kvorum queue list</code> shows all.

@@ -1,13 +1,11 @@
 /** The frame of the pages Coordination and Queues: the choice of a keyspace and a prefix. */
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
 import { prefixBeforeRecipe } from '@kvorum/protocol/internal/recipe-keys.js';
 import { showKey } from './key.js';
 import { useMe } from './me.js';
-import { hashOfRecipes } from './place.js';
-import { findPrefixes, type Folder, folderOf, maySeeRecipes, readableIn } from './recipes.js';
-import { messageOf } from './request.js';
-import { POLL_MS } from './section.js';
+import { goToHash, hashOfRecipes } from './place.js';
+import { findPrefixes, type Folder, folderOf, maySeeRecipes, type Prefixes, readableIn } from './recipes.js';
+import { usePolled } from './section.js';
 
 const PREFIXES_SHOWN = 30;
 
@@ -56,10 +54,10 @@ export function RecipePage(props: Props): JSX.Element {
           aria-label="Prefix"
           placeholder="Prefix, as in kv.prefix()"
           value={prefix}
-          onInput={({ currentTarget }) => location.replace(hashOfRecipes(page, keyspace, currentTarget.value))}
+          onInput={({ currentTarget }) => goToHash(hashOfRecipes(page, keyspace, currentTarget.value), true)}
         />
       </div>
-      <Prefixes key={keyspace} page={page} kinds={kinds} keyspace={keyspace} current={prefix} />
+      <OtherPrefixes key={keyspace} page={page} kinds={kinds} keyspace={keyspace} current={prefix} />
       <div key={`${keyspace} ${prefix}`}>
         {!isOpen(prefix) && <p class="panel">You may not read the {namesOf(kinds)} with this prefix.</p>}
         {children(
@@ -81,40 +79,30 @@ interface PrefixesProps extends Pick<Props, 'page' | 'kinds'> {
   readonly current: string;
 }
 
-/** Links to the other prefixes that had such recipes when the page was opened. */
-function Prefixes({ page, kinds, keyspace, current }: PrefixesProps): JSX.Element | null {
-  const readable = readableIn(useMe(), keyspace, '');
-  const [found, setFound] = useState<readonly string[]>([]);
-  const [problem, setProblem] = useState<string>();
-  useEffect(() => {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const search = async (): Promise<void> => {
-      try {
-        setFound(await findPrefixes(keyspace, readable, kinds));
-        setProblem(undefined);
-      } catch (error) {
-        setProblem(messageOf(error));
-        if (timer !== undefined) timer = setTimeout(() => void search(), POLL_MS);
-      }
-    };
-    timer = setTimeout(() => void search());
-    return () => {
-      clearTimeout(timer);
-      timer = undefined;
-    };
-  }, []);
-  const others = found.filter((prefix) => prefix !== current);
-  if (problem !== undefined) return <p class="danger">Other prefixes cannot be searched: {problem}</p>;
-  if (others.length === 0) return null;
+/** Links to the other prefixes that have such recipes. */
+function OtherPrefixes({ page, kinds, keyspace, current }: PrefixesProps): JSX.Element {
+  const me = useMe();
+  const [prefixes, problem] = usePolled<Prefixes>((known) => findPrefixes(me, keyspace, kinds, known));
+  const others = prefixes?.found.filter((prefix) => prefix !== current) ?? [];
   return (
-    <p class="prefixes">
-      Other prefixes with {namesOf(kinds)}:{' '}
-      {others.slice(0, PREFIXES_SHOWN).map((prefix) => (
-        <a key={prefix} href={hashOfRecipes(page, keyspace, prefix)}>
-          {prefix === '' ? 'no prefix' : showKey({ key: prefix })}
-        </a>
-      ))}
-      {others.length > PREFIXES_SHOWN && '…'}
-    </p>
+    <>
+      {others.length > 0 && (
+        <p class="prefixes">
+          Other prefixes with {namesOf(kinds)}:{' '}
+          {others.slice(0, PREFIXES_SHOWN).map((prefix) => (
+            <a key={prefix} href={hashOfRecipes(page, keyspace, prefix)}>
+              {prefix === '' ? 'no prefix' : showKey({ key: prefix })}
+            </a>
+          ))}
+          {others.length > PREFIXES_SHOWN && `and ${others.length - PREFIXES_SHOWN} more`}
+        </p>
+      )}
+      {problem && <p class="danger">The search for other prefixes has failed. {problem}</p>}
+      {prefixes?.isIncomplete && (
+        <p class="quiet">
+          The search for prefixes was incomplete, because there are too many keys. If yours is missing, type it above.
+        </p>
+      )}
+    </>
   );
 }

@@ -12,7 +12,10 @@ import { requestRows } from './request.js';
 
 const CANDIDATES_MAX = 2_000;
 export const KEYS_PER_REQUEST = 200;
-const SEARCH_REQUESTS_MAX = 30;
+/** After these numbers of requests, the search for prefixes skips large folders, then their top folders, then ends. */
+const searchSteps = { skipFolders: 10, skipTops: 25, end: 40 };
+/** The next search waits this long for each request of the last. */
+const SEARCH_PAUSE_MS = 3_000;
 
 /** The folders of the recipes, in the order of their keys. */
 const kinds = Object.values(recipeFolders);
@@ -69,44 +72,63 @@ export async function readAll<T>({ readable }: Folder, read: (part: string) => P
   return { items: parts.flatMap(({ items }) => items), hasMore: parts.some(({ hasMore }) => hasMore) };
 }
 
-/**
- * Looks for recipes that were made with `prefix()`. Within a large folder it jumps to where its recipes would be, so it
- * can miss those of deeper folders.
- */
+/** The prefixes that clients were given in `prefix()`. */
+export interface Prefixes {
+  readonly found: readonly string[];
+  /** The search has skipped keys that may be of recipes. */
+  readonly isIncomplete: boolean;
+  /** Where it has looked. */
+  readonly scope: string;
+  readonly nextAtMs: number;
+}
+
+/** @param known the last result, which is returned until it is time to search again */
 export async function findPrefixes(
+  me: Me,
   keyspace: string,
-  readable: readonly string[],
   wanted: readonly string[],
-): Promise<readonly string[]> {
-  const found = await Promise.all(readable.map((below) => findPrefixesBelow(keyspace, below, wanted)));
-  return [...new Set(found.flat())];
-}
-
-async function findPrefixesBelow(keyspace: string, below: string, wanted: readonly string[]): Promise<string[]> {
+  known: Prefixes | undefined,
+): Promise<Prefixes> {
+  const readable = readableIn(me, keyspace, '');
+  const scope = JSON.stringify(readable);
+  if (known?.scope === scope && performance.now() < known.nextAtMs) return known;
   const found = new Set<string>();
-  const first = binaryOf({ key: below });
-  const end = endOf(first);
-  let start: string | undefined = first;
-  for (let step = 0; start !== undefined && step < SEARCH_REQUESTS_MAX; step += 1) {
-    const range = `keys&limit=${KEYS_PER_REQUEST}&${rangeQuery(start, end)}`;
-    const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
-    for (const { key = '' } of rows) {
-      const prefix = prefixBeforeRecipe(key);
-      if (prefix !== undefined && wanted.some((kind) => key.startsWith(kind, prefix.length))) found.add(prefix);
+  let [isIncomplete, requests] = [false, 0];
+  for (const first of readable.map((key) => binaryOf({ key }))) {
+    const end = endOf(first);
+    let start: string | undefined = first;
+    for (let step = 0; start !== undefined && step < searchSteps.end; step += 1) {
+      const range = `keys&limit=${KEYS_PER_REQUEST}&${rangeQuery(start, end)}`;
+      const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
+      requests += 1;
+      for (const { key = '' } of rows) {
+        const prefix = prefixBeforeRecipe(key);
+        if (prefix !== undefined && wanted.some((kind) => key.startsWith(kind, prefix.length))) found.add(prefix);
+      }
+      const next = afterPage(rows.map(binaryOf), step, first.length);
+      isIncomplete ||= next?.skips === true;
+      start = next?.start === '' || (end !== '' && (next?.start ?? '') >= end) ? undefined : next?.start;
     }
-    const last = rows[KEYS_PER_REQUEST - 1];
-    start = last && afterFolderOf(binaryOf(last), first.length);
-    if (start === '' || (start !== undefined && end !== '' && start >= end)) break;
+    isIncomplete ||= start !== undefined;
   }
-  return [...found];
+  return { found: [...found], isIncomplete, scope, nextAtMs: performance.now() + requests * SEARCH_PAUSE_MS };
 }
 
-/** The next recipe folder within the key's first folder after `from`, or else the end of that folder. */
-function afterFolderOf(key: string, from: number): string {
-  const length = key.slice(from).search(/[/:]/) + 1;
-  if (length === 0) return `${key}\0`;
-  const folder = key.slice(0, from + length);
-  return kinds.map((kind) => folder + kind).find((start) => start > key) ?? endOf(folder);
+/**
+ * Where the search goes on. In a folder that it skips, it still visits the folder's own recipes.
+ * @param from the length of the prefix that is searched
+ */
+function afterPage(keys: readonly string[], step: number, from: number): { start: string; skips: boolean } | undefined {
+  const last = keys[KEYS_PER_REQUEST - 1];
+  if (last === undefined) return undefined;
+  // The other keys in the folder of a recipe have the same prefix.
+  const prefix = prefixBeforeRecipe(last);
+  const own = prefix !== undefined && kinds.find((kind) => last.startsWith(kind, prefix.length));
+  if (own) return { start: endOf(prefix + own), skips: false };
+  const folders = Array.from(last.slice(from).matchAll(/[/:]/g), ({ index }) => last.slice(0, from + index + 1));
+  const folder = step < searchSteps.skipTops ? folders.findLast((each) => keys[0]?.startsWith(each)) : folders[0];
+  if (folder === undefined || step < searchSteps.skipFolders) return { start: `${last}\0`, skips: false };
+  return { start: kinds.map((kind) => folder + kind).find((start) => start > last) ?? endOf(folder), skips: true };
 }
 
 export async function readClaims({ keyspace, prefix }: Folder, part: string): Promise<Listed<Claim>> {
@@ -116,7 +138,8 @@ export async function readClaims({ keyspace, prefix }: Folder, part: string): Pr
   for (const row of rows.toSorted((a, b) => (a.createRevision ?? 0) - (b.createRevision ?? 0))) {
     const folder = row.key?.slice(0, row.key.lastIndexOf('/') + 1) ?? prefix;
     // Of a line that is not read to its end, the first is not known.
-    if (folder !== prefix && !unread?.key?.startsWith(folder)) lines.set(folder, [...(lines.get(folder) ?? []), row]);
+    const isWhole = folder.startsWith(part) && !unread?.key?.startsWith(folder);
+    if (folder !== prefix && isWhole) lines.set(folder, [...(lines.get(folder) ?? []), row]);
   }
   const items = [...lines].map(([folder, line]) => ({ name: folder.slice(prefix.length, -1), line }));
   return { items: items.sort((a, b) => (a.name < b.name ? -1 : 1)), hasMore: unread !== undefined };
@@ -125,6 +148,12 @@ export async function readClaims({ keyspace, prefix }: Folder, part: string): Pr
 /** The client's candidates have the id of their lease in their name, but a semaphore's key can move to another lease. */
 export function leaseOf({ key = '', preview = '', version }: Row): string | undefined {
   return version !== 1 && limitIn(preview) > 1 ? undefined : leaseOfCandidate(key)?.toString();
+}
+
+/** Such as `mails below app/ in shop`. Recipes in different places can have the same name. */
+export function showFullName({ keyspace, below }: Pick<Folder, 'keyspace' | 'below'>, name: string): string {
+  const place = `${below && ` below ${showKey({ key: below })}`}${keyspace === 'default' ? '' : ` in ${keyspace}`}`;
+  return showName(keyspace, name) + place;
 }
 
 /** Only root can ask whether a keyspace is sharded, but `default` never is. */

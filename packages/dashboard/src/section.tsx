@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { useActions } from './action.js';
+import { useMe } from './me.js';
 import type { Listed } from './recipes.js';
 import { messageOf } from './request.js';
 
@@ -15,14 +16,15 @@ export const TEXT_CHARS = 120;
 
 interface SectionProps<T> {
   readonly title: string;
-  /** Gets the items of the last read. */
-  readonly read: (known: readonly T[]) => Promise<Listed<T>>;
+  readonly read: () => Promise<Listed<T>>;
+  /** Says what the list leaves out. */
+  readonly note?: string | undefined;
   readonly children: (items: readonly T[]) => ComponentChildren;
 }
 
 /** Keeps its items up to date, and says when it cannot. */
-export function Section<T>({ title, read, children }: SectionProps<T>): JSX.Element {
-  const [listed, problem] = usePolled<Listed<T>>((known) => read(known?.items ?? []));
+export function Section<T>({ title, read, note, children }: SectionProps<T>): JSX.Element {
+  const [listed, problem] = usePolled(read);
   return (
     <section class="panel coordination">
       <h2>{title}</h2>
@@ -31,13 +33,14 @@ export function Section<T>({ title, read, children }: SectionProps<T>): JSX.Elem
       {listed?.items.length === 0 && !listed.hasMore && <p class="quiet">None.</p>}
       {listed !== undefined && listed.items.length > 0 && children(listed.items)}
       {listed?.hasMore && <p class="quiet">There are more than this page shows.</p>}
+      {note && <p class="quiet">{note}</p>}
     </section>
   );
 }
 
 /**
  * The last result of `read`, which gets the one before, and why it is not up to date.
- * @param version reads again at once when this changes, as it does after each action
+ * @param version reads again at once when this changes, as it does after each action and each change of rights
  */
 export function usePolled<T>(
   read: (known: T | undefined, signal: AbortSignal) => Promise<T>,
@@ -49,6 +52,7 @@ export function usePolled<T>(
   const latest = useRef(read);
   latest.current = read;
   const actions = useActions();
+  const me = useMe();
   useEffect(() => {
     const stop = new AbortController();
     const { signal } = stop;
@@ -75,6 +79,6 @@ export function usePolled<T>(
     };
     void poll();
     return () => stop.abort();
-  }, [version, actions]);
+  }, [version, actions, me]);
   return [result, problem];
 }

@@ -10,6 +10,7 @@ import {
   listJobs,
   oldestWaitingMs,
   type QueueCounts,
+  revisionOf,
 } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import {
   letterOf,
@@ -19,6 +20,7 @@ import {
 } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, endOf, rangeQuery, type Row } from './key.js';
+import { mayUse, type Me } from './me.js';
 import { callOf, type LargeRows, type Queue } from './queue-calls.js';
 import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
 import { RequestError, requestJson, requestRows, send, sendTxn } from './request.js';
@@ -27,12 +29,14 @@ import { RequestError, requestJson, requestRows, send, sendTxn } from './request
 export const PAGE_ITEMS = 20;
 /** A request finds up to 200 small queues, and a large one takes a few. */
 const SEARCH_REQUESTS_MAX = 1_000;
+/** The time limit of Clear, which is one request. It gets a millisecond more for each job. */
+const CLEAR_MS = 30_000;
 
 export interface Summary extends QueueCounts {
   readonly isPaused: boolean;
 }
 
-/** The value stays text, because parsing would round its numbers. It may be cut off. */
+/** The value and the progress stay text, because parsing would round their numbers. The value may be cut off. */
 export type Job = JobInfo<{ readonly json: string; readonly keys: JobKeys }>;
 
 export type Repeat = StoredRepeat & { readonly name: string };
@@ -46,6 +50,7 @@ export interface Page<T> {
 
 /** What a queue has under one id: a job, a kept result, or neither. */
 export interface FoundJob {
+  readonly id: string;
   readonly job: Job | undefined;
   /** Empty if the job returned nothing. */
   readonly result: string | undefined;
@@ -54,6 +59,16 @@ export interface FoundJob {
 
 export function queueAt(keyspace: string, below: string, name: string): Queue {
   return { keyspace, below, name, prefix: below + recipePrefix('queue', name) };
+}
+
+/** A sharded keyspace stores the queue `mails` as `{mails}`, and an address may have either. */
+export async function findStored(me: Me, queue: Queue): Promise<Queue> {
+  const { keyspace, below, name, prefix } = queue;
+  if (keyspace === 'default' || /[{}]/.test(name)) return queue;
+  const tagged = queueAt(keyspace, below, `{${name}}`);
+  if (!mayUse(me, 'read', keyspace, prefix)) return tagged;
+  // Keys of several slots have no common revision.
+  return (await revisionOf(callOf(queue))) === 0 ? tagged : queue;
 }
 
 /** Skips the rest of each large folder, so the number of jobs does not matter. */
@@ -108,7 +123,7 @@ export async function countLetters({ keyspace, prefix }: Queue): Promise<number>
 export async function readJobs(queue: Queue, state: JobState, after: string, known?: LargeRows): Promise<Page<Job>> {
   const rows: LargeRows = new Map();
   const options = { limit: PAGE_ITEMS, cursor: after };
-  const { jobs, cursor } = await listJobs(callOf(queue, known, rows), state, options, (json, keys) => ({ json, keys }));
+  const { jobs, cursor } = await listJobs(callOf(queue, known, rows), state, options, storedValue, String);
   return { items: jobs, cursor, rows };
 }
 
@@ -116,9 +131,15 @@ export async function readJobs(queue: Queue, state: JobState, after: string, kno
 export async function readJob(queue: Queue, id: string, known?: LargeRows): Promise<FoundJob> {
   const rows: LargeRows = new Map();
   const call = callOf(queue, known, rows);
-  const job = await getJob(call, id, (json, keys) => ({ json, keys }));
+  const job = await getJob(call, id, storedValue, String);
   const result = job === undefined ? await call.deps.kv.get(resultOf(queue.prefix, id)) : undefined;
-  return { job, result: result?.text(), rows };
+  // A pasted id may have brought a space, but an id can also have one.
+  if ((job ?? result) === undefined && /\S/.test(id) && id !== id.trim()) return readJob(queue, id.trim(), known);
+  return { id, job, result: result?.text(), rows };
+}
+
+function storedValue(json: string, keys: JobKeys): Job['value'] {
+  return { json, keys };
 }
 
 export async function readRepeating(queue: Queue, after: string, known?: LargeRows): Promise<Page<Repeat>> {
@@ -136,13 +157,14 @@ export async function readRepeating(queue: Queue, after: string, known?: LargeRo
   return { items, cursor: listed.length > PAGE_ITEMS ? keys.at(-1)?.slice(prefix.length) : undefined, rows };
 }
 
-export async function setPaused({ keyspace, prefix }: Queue, isPaused: boolean): Promise<undefined> {
+export async function setPaused({ keyspace, prefix }: Queue, isPaused: boolean): Promise<void> {
   await sendTxn(keyspace, [], [isPaused ? { set: pauseKey(prefix), value: '' } : { delete: pauseKey(prefix) }]);
 }
 
 /** Resolves with the number of deleted jobs. */
-export async function clearState(queue: Queue, state: ClearState): Promise<number> {
-  return (await (await send('POST', `${routeOf(queue, 'clear')}&state=${state}`)).json()).deleted;
+export async function clearState(queue: Queue, state: ClearState, jobs: number): Promise<number> {
+  const response = await send('POST', `${routeOf(queue, 'clear')}&state=${state}`, undefined, CLEAR_MS + jobs);
+  return (await response.json()).deleted;
 }
 
 export async function runNow(queue: Queue, id: string): Promise<void> {

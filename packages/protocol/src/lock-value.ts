@@ -15,6 +15,11 @@ export function processIn(text: string): string | undefined {
   return host === undefined ? undefined : `${host} pid ${pid}`;
 }
 
+/** When the lock was asked for, by the clock of the caller. Undefined if the value does not say. */
+export function askedAtMsIn(text: string): number | undefined {
+  return Date.parse(/"askedAt":"([^"]*)"/.exec(text)?.[1] ?? '') || undefined;
+}
+
 /**
  * The candidates that hold a lock: the first ones, as many as all their limits allow. One with a higher limit does not
  * pass one with a lower limit, nor join it, because that one only counts the keys before its own.

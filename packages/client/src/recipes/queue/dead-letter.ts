@@ -165,8 +165,11 @@ async function changeAll(
       rows = await page(keyAfter(last.key));
     }
   } catch (error) {
-    if (changed === 0 || !(error instanceof ClientError)) throw error;
-    throw partlyDone(error, `at least ${changed} dead letters were ${verb}; repeat the call for the others`);
+    if (changed === 0 || !(error instanceof Error)) throw error;
+    const outcome = `at least ${changed} dead letters were ${verb}; repeat the call for the others`;
+    if (error instanceof ClientError) throw partlyDone(error, outcome);
+    // The dashboard's errors have another class.
+    throw new Error(`${outcome}. The step that failed: ${error.message}`, { cause: error });
   }
 }
 

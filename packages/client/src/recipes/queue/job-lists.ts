@@ -145,6 +145,7 @@ export async function listJobs<T>(
   state: JobState,
   options: JobListOptions,
   toValue: ToValue<T> = parsed,
+  toProgress?: ToValue<unknown>,
 ): Promise<JobPage<T>> {
   const { limit = PAGE_JOBS, cursor = '' } = options;
   const revision = await revisionOf(call);
@@ -154,7 +155,7 @@ export async function listJobs<T>(
       ? (await heldJobs(call, revision)).filter(({ name }) => name > cursor).sort((a, b) => (a.name < b.name ? -1 : 1))
       : await search[state](limit + 1, `${cursor}\0`);
   if (state === 'waiting') found.push(...(await search.parked(limit + 1 - found.length, `${cursor}\0`)));
-  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue)));
+  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue, toProgress)));
   return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
 }
 
