@@ -130,6 +130,8 @@ test('a node that an operator removes stops and says why', () =>
     await world.until(() => life?.failure !== undefined, 'its end');
     assert.ok(life?.failure instanceof NodeFailedError);
     assert.deepEqual([life.failure.kind, life.failure.removal], ['removed', 'operator']);
+    const late = fourth.keyspace('orders').get(new Uint8Array(1));
+    await assert.rejects(world.drive(late), { code: 'STOPPED', message: /^the node is stopping/ });
   }));
 
 test('a node that was admitted, and removed before it had started, joins as a new one', () =>
