@@ -52,6 +52,7 @@ test('over HTTP, a list goes on by its last line, and its header starts a watch 
 
   const cursor = (await send('HEAD', '/ks/s/kv/?limit=1')).headers.get('X-Kvorum-Cursor');
   await ask('POST', '/txn', { body: '{"then":[{"set":"{t}1","value":"v"},{"set":"{t}2","value":"v"}]}' });
+  assert.match(await ask('GET', `/kv/?keys&start=e&cursor=${cursor}`), /^200 \{"key":"e"[^{]*$/);
   const source = new TestEventSource(port, `/ks/s/kv/?watch&cursor=${cursor}`);
   t.after(() => source.drop());
   await source.until(() => source.events.length === 2);

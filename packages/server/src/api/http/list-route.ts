@@ -88,10 +88,12 @@ async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): P
   await sendListing(exchange, await pacedList(exchange, request, open, LIST_CHUNK_CHARS), query);
 }
 
-/** The options that continue a list at its cursor. */
+/** The options that continue a list at its cursor, or read at the position of an `X-Kvorum-Cursor`. */
 function afterCursor(query: Query, prefix: Uint8Array): ListOptions {
   if (query.cursor === undefined) return {};
   refuseBeside(query, 'cursor', ['revision']);
+  // Such a cursor is a position alone. That of a page begins with a capital letter.
+  if (/^[0-9a-z]+-/.test(query.cursor)) return { cursor: query.cursor };
   const { revision, key, shards } = decodeCursor(query.cursor, prefix, query.reverse);
   const moment = shards === undefined ? { revision } : { cursor: shards };
   return query.reverse === true ? { ...moment, end: keyAfter(key) } : { ...moment, from: key };
