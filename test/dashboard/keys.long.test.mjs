@@ -131,6 +131,7 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
   assert.equal(await node.count({ prefix: 'form' }), 2);
   const [{ prefix, count, before }, ...more] = await audit.take(1);
   assert.deepEqual([prefix, count, await node.count({ prefix, revision: before }), more], ['form/', 301, 301, []]);
+  await press(page, 'Dismiss');
   await press(page, 'Import');
   const importLines = async (...lines) => {
     const buffer = Buffer.from([...exported, ...lines].join('\r\n'));
@@ -140,13 +141,13 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
   await importLines('key,value');
   await dialog.getByText('Line 302 is no exported key').waitFor();
   await importLines('{"key":"other","value":""}');
-  await dialog.getByText('line 302 has another prefix').waitFor();
+  await dialog.getByText('does not fit the key other').waitFor();
   assert.equal(await node.count({ prefix: 'form' }), 2);
   // The export has lost its last mark by the trim above.
   await importLines('{"key":"form/lock","value":"","hasLease":true}');
-  await dialog.getByText('the export is incomplete').waitFor();
-  await dialog.getByText('Imported 301 keys. Skipped 1').waitFor();
-  await press(page, 'Close');
+  await page.getByText('the export is incomplete').waitFor();
+  await page.getByText('Imported 301 keys. Skipped 1').waitFor();
+  await press(page, 'Dismiss');
   await row.getByText('in 59 min').waitFor();
   await page.setViewportSize({ width: 375, height: 800 });
   await press(page, 'All keys');
@@ -181,7 +182,7 @@ test('live changes say when they fail and come back, in more tabs than a browser
   const first = await openKeys(t, 'prefix=tabs/');
   await first.route(/&watch$/, (route) => route.fulfill({ status: 502, body: 'bad gateway' }));
   await press(first, 'Live changes');
-  await first.getByText('Changes are not live: bad gateway').waitFor();
+  await first.getByText(/Changes are not live: .* the status 502/).waitFor();
   await first.unroute(/&watch$/);
   await first.getByText('Waiting for changes').waitFor();
   const pages = [first];
@@ -200,7 +201,8 @@ test('the list of keys waits for the cluster, and the header shows when no node 
   const page = await open(t, { path: '#timeline' });
   let answer;
   const isHeld = new Promise((resolve) => (answer = resolve));
-  await page.route('**/kv/?**', (route) => isHeld.then(() => route.fulfill({ status: 503, body: 'no quorum' })));
+  const json = { error: { code: 'UNAVAILABLE', message: 'no quorum' } };
+  await page.route('**/kv/?**', (route) => isHeld.then(() => route.fulfill({ status: 503, json })));
   await page.goto(`http://127.0.0.1:${port}/ui/#keys?prefix=back/`);
   await page.getByText('Loading …').waitFor();
   answer();

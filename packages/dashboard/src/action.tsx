@@ -15,13 +15,25 @@ export interface Action {
   readonly run: () => Promise<string | Done | undefined | void>;
 }
 
+/** Unlike a plain text, it is shown until the user dismisses it. */
 export interface Done {
   readonly text: string;
-  readonly undo: Action;
+  readonly undo?: Action | undefined;
+}
+
+/** An action has failed midway. `done` says what it had done by then. */
+export class Unfinished extends Error {
+  readonly undo: Action | undefined;
+
+  constructor(done: string, cause: unknown, undo?: Action) {
+    super(`${done}${mayHaveHappened(cause) ? ', perhaps more' : ''}. Then it stopped: ${messageOf(cause)}`, { cause });
+    this.undo = undo;
+  }
 }
 
 interface Outcome extends Partial<Done> {
   readonly kind: 'done' | 'refused' | 'unknown';
+  readonly isBrief?: boolean;
 }
 
 /** The second click of a double click comes within this time. It may hit another button, if a row has moved. */
@@ -43,18 +55,18 @@ let clickPause: ReturnType<typeof setTimeout> | undefined;
 export async function act({ title, question, run }: Action, showProblem?: (text: string) => boolean): Promise<void> {
   if (running.has(title) || (question !== undefined && !confirm(question))) return;
   running.add(title);
-  for (const [earlier, outcome] of outcomes)
-    if (earlier === title || !needsAttention(outcome)) outcomes.delete(earlier);
+  for (const [earlier, outcome] of outcomes) if (earlier === title || outcome.isBrief) outcomes.delete(earlier);
   pauseClicks();
   try {
     const done = await run();
-    if (done) show(title, { kind: 'done', ...(typeof done === 'string' ? { text: done } : done) });
+    if (done) show(title, { kind: 'done', ...(typeof done === 'string' ? { text: done, isBrief: true } : done) });
   } catch (error) {
     const kind = mayHaveHappened(error) ? 'unknown' : 'refused';
     const cause = messageOf(error).replace(/\.?$/, '.');
     const unknown = `It is not known whether “${title}” has worked: ${cause} Check that before you try again.`;
-    if (!showProblem?.(kind === 'unknown' ? unknown : cause))
-      show(title, { kind, text: kind === 'unknown' ? unknown : `“${title}” failed: ${cause}` });
+    const undo = error instanceof Unfinished ? error.undo : undefined;
+    if (undo !== undefined || !showProblem?.(kind === 'unknown' ? unknown : cause))
+      show(title, { kind, undo, text: kind === 'unknown' ? unknown : `“${title}” failed: ${cause}` });
   }
   running.delete(title);
   ended += 1;
@@ -77,7 +89,7 @@ export function hasRunningActions(): boolean {
 
 /** Whether leaving the page would lose an outcome that the user needs. */
 export function hasOpenOutcomes(): boolean {
-  return [...outcomes.values()].some(needsAttention);
+  return [...outcomes.values()].some(({ isBrief }) => !isBrief);
 }
 
 /** What one user was told or may undo is not for the next one. */
@@ -149,13 +161,10 @@ export function Outcomes(): JSX.Element {
   );
 }
 
-function needsAttention({ kind, undo }: Outcome): boolean {
-  return kind !== 'done' || undo !== undefined;
-}
-
 function show(title: string, outcome: Outcome): void {
-  outcomes.set(title, outcome);
-  if (!needsAttention(outcome)) setTimeout(() => outcomes.get(title) === outcome && dismiss(title), DONE_SHOWN_MS);
+  // The next run of the same action must not take its Undo away.
+  outcomes.set(outcome.undo ? `${title} ${ended}` : title, outcome);
+  if (outcome.isBrief) setTimeout(() => outcomes.get(title) === outcome && dismiss(title), DONE_SHOWN_MS);
 }
 
 function dismiss(title: string): void {

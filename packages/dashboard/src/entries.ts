@@ -1,5 +1,5 @@
 /** Reads the entries of the key list: all keys with a prefix, or only the keys and folders directly below it. */
-import { request } from './request.js';
+import { request, requestRows } from './request.js';
 import { baseOf, binaryOf, bytesOf, endOf, rangeQuery, type Row, textOf } from './key.js';
 import { boundsOf, copyQueryOf, type KeyPlace } from './place.js';
 
@@ -55,6 +55,15 @@ export async function readEntries(
     if (next !== undefined && end !== '' && next >= end) next = undefined;
   }
   return { entries, next };
+}
+
+/** The `at` of an entry up to `count` keys before `at`, or the start of the list if it has fewer. */
+export async function startBefore(place: Listed, at: string, count: number): Promise<string> {
+  const { start } = boundsOf(place);
+  const query = `keys&reverse&limit=${count}&${rangeQuery(start, at)}${copyQueryOf(place)}`;
+  const row = (await requestRows(`${baseOf(place.keyspace)}/kv/?${query}`))[count - 1];
+  const from = place.isInFolders ? binaryOf({ key: place.prefix }).length : Number.POSITIVE_INFINITY;
+  return row === undefined || entryOf(row, from).at < start ? start : entryOf(row, from).at;
 }
 
 /**

@@ -98,6 +98,7 @@ interface FieldProps {
   readonly required?: boolean;
   /** The id of a `datalist`. */
   readonly list?: string;
+  readonly onInput?: (event: { readonly currentTarget: HTMLInputElement }) => void;
 }
 
 export function Field({ label, type, list, ...input }: FieldProps): JSX.Element {

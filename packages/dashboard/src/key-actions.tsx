@@ -1,16 +1,22 @@
 /** What the key list offers besides reading: a new key, and the export, import and deletion of a folder. */
 import { CUT_EXPORT } from '@kvorum/protocol/internal/export-marks.js';
-import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import type { JSX } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { type Done, Unfinished } from './action.js';
+import { deleteFolder, folderOf, readPosition } from './delete-folder.js';
 import { useDialog } from './dialog.js';
 import { Field, Form, type Values } from './form.js';
-import { count, counted } from './format.js';
-import { baseOf, keyPath, showKey } from './key.js';
-import { lifetimeProblemOf } from './lifetime.js';
-import { deleteKeys, importKeys, type ImportResult, type Steps } from './many-keys.js';
+import { count, counted, duration } from './format.js';
+import { baseOf, binaryOf, bytesOf, keyPath, showKey } from './key.js';
+import { readFile, skippedIn, sourceOf, type Tally, writeKeys } from './many-keys.js';
 import { grantsFor, may, useMe } from './me.js';
 import { boundsOf, copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
-import { messageOf, sendTxn } from './request.js';
+import { RequestError, sendTxn } from './request.js';
+import { usePolled } from './section.js';
+
+/** A person needs about this long to notice a mistake. */
+const SHORT_HISTORY_MS = 10 * 60_000;
+const risks = { cache: 'a cache keeps little history', full: 'a node is short of disk space or memory' };
 
 interface Props {
   readonly place: KeyPlace;
@@ -39,7 +45,7 @@ export function KeyActions(props: Props): JSX.Element {
         <a
           class="button"
           href={`${baseOf(keyspace)}/kv/?${rangeQueryOf(place)}&lifetimes${copyQueryOf(place)}`}
-          download={`${keyspace}.jsonl`}
+          download={`${[keyspace, ...(prefix.match(/[\p{L}\p{N}_]+/gu) ?? [])].join('-')}.jsonl`}
           title="These keys as JSON Lines, for kvorum import"
         >
           Export
@@ -55,120 +61,153 @@ export function KeyActions(props: Props): JSX.Element {
           Delete folder
         </button>
       )}
-      {open && <open.Shown {...props} place={open.place} onClose={() => setOpen(undefined)} />}
+      {open && <Dialog {...props} {...open} onClose={() => setOpen(undefined)} />}
     </>
   );
 }
 
-interface Closable {
-  readonly onClose: () => void;
-}
+/** `signal` aborts when the dialog is closed. Its action must then leave other dialogs alone. */
+type Open = Props & { readonly signal: AbortSignal };
 
-function Dialog(props: Closable & { readonly title: string; readonly children: ComponentChildren }): JSX.Element {
-  const dialog = useDialog();
+function Dialog({ Shown, onClose, ...props }: Props & { Shown: typeof NewKey; onClose: () => void }): JSX.Element {
+  const [stop] = useState(() => new AbortController());
+  useLayoutEffect(() => () => stop.abort(), []);
   return (
-    <dialog ref={dialog} class="key-dialog" onClose={props.onClose} aria-labelledby="dialog-title">
-      <h2 id="dialog-title">{props.title}</h2>
-      {props.children}
+    <dialog ref={useDialog()} class="key-dialog" onClose={onClose} aria-labelledby="dialog-title">
+      <Shown {...props} signal={stop.signal} />
     </dialog>
   );
 }
 
 /** Closing through the DOM returns the focus to the button that opened the dialog. */
-function Cancel({ label = 'Cancel' }: { readonly label?: string }): JSX.Element {
-  return (
-    <button type="button" onClick={({ currentTarget }) => currentTarget.closest('dialog')?.close()}>
-      {label}
-    </button>
-  );
+function closeDialog(): void {
+  document.querySelector('dialog')?.close();
 }
 
-function NewKey({ place, go, onClose }: Props & Closable): JSX.Element {
-  const create = async ({ key = '', value = '', ttl }: Values): Promise<void> => {
-    // A transaction also takes names that a browser would change in a path. A form sends line breaks as CRLF.
-    const operation = { set: key, value: value.replaceAll('\r\n', '\n'), ttl: ttl?.trim() };
-    const isNew = await sendTxn(place.keyspace, [{ key, version: 0 }], [operation]).catch((error: unknown) => {
-      throw new Error(lifetimeProblemOf(error) ?? messageOf(error));
+const cancel = (
+  <button type="button" onClick={closeDialog}>
+    Cancel
+  </button>
+);
+
+function useTyped(): readonly [Values, onInput: (event: { readonly currentTarget: HTMLInputElement }) => void] {
+  const [typed, setTyped] = useState<Values>({});
+  return [typed, ({ currentTarget: { name, value } }) => setTyped({ ...typed, [name]: value })];
+}
+
+function NewKey({ place, go, signal }: Open): JSX.Element {
+  const [{ key: name = place.prefix }, onInput] = useTyped();
+  const create = async ({ key = '', value = '', ttl: expiry = '' }: Values): Promise<string | void> => {
+    if (/(?:^|\/)\.\.?(?:\/|$)/.test(key))
+      throw new Error('Browsers cannot open a key with . or .. between slashes. Rename it, or use kvorum set.');
+    const ttl = expiry.trim().replace(/^never$/i, '') || undefined;
+    // A form sends line breaks as CRLF.
+    const operation = { set: key, value: value.replaceAll('\r\n', '\n'), ttl };
+    const isNew = await sendTxn(place.keyspace, [{ key, version: 0 }], [operation]).catch((cause: unknown) => {
+      const isTtl = cause instanceof RequestError && cause.field?.endsWith('.ttl');
+      throw isTtl ? new Error('Enter never, or a time with its unit, such as 30s, 10m, 12h or 7d.', { cause }) : cause;
     });
     if (!isNew) throw new Error('This key exists already. Choose another name.');
-    onClose();
+    if (signal.aborted) return `Created ${showKey({ key })} in ${place.keyspace}.`;
+    closeDialog();
     go({ selected: keyPath({ key }) });
   };
   return (
-    <Dialog title="New key" onClose={onClose}>
-      <Form action="Create" run={create}>
-        <Field label="Name" name="key" defaultValue={place.prefix} required />
+    <>
+      <h2 id="dialog-title">New key</h2>
+      <Form action="Create" title={`Create ${showKey({ key: name })} in ${place.keyspace}`} run={create}>
+        <Field label="Name" name="key" defaultValue={place.prefix} onInput={onInput} required />
         <label>
           Value
           <textarea name="value" spellcheck={false} />
         </label>
         <Field label="Expires after" name="ttl" placeholder="never, or such as 30s, 10m or 7d" />
-        <Cancel />
+        {cancel}
       </Form>
-    </Dialog>
+    </>
   );
 }
 
-/** Counts the keys that are done. Closing the dialog stops the work. */
-function useSteps(): readonly [done: number | undefined, begin: () => Steps] {
-  const [stop] = useState(() => new AbortController());
-  const [done, setDone] = useState<number>();
-  useEffect(() => () => stop.abort(), []);
-  const begin = (): Steps => {
-    setDone(undefined);
-    return { signal: stop.signal, onDone: (more) => setDone((before = 0) => before + more) };
-  };
-  return [done, begin];
-}
-
-function Import({ place, onClose }: Props & Closable): JSX.Element {
+function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
-  const [written, begin] = useSteps();
-  const [result, setResult] = useState<ImportResult>();
-  const skipped = result?.skipped;
-  const run = async (): Promise<void> => {
-    const file = input.current?.files?.[0];
-    setResult(undefined);
-    if (file !== undefined) setResult(await importKeys(place, file, begin()));
+  const [{ first, suggested }, setFound] = useState({ first: '', suggested: prefix });
+  const [{ source = suggested, target = prefix }, onInput] = useTyped();
+  const [progress, setProgress] = useState<string>();
+  const [from, to] = [binaryOf({ key: source }), binaryOf({ key: target })];
+  const moved = (key: string): string => (key !== '' && key.startsWith(from) ? to + key.slice(from.length) : '');
+  const chosen = (): File => input.current?.files?.[0] ?? new File([], '');
+  const look = async (): Promise<void> => {
+    const file = chosen();
+    // The button reads the file again, and then says what is wrong with it.
+    const { rows } = await readFile(file).catch(() => ({ rows: [] }));
+    if (file === chosen()) setFound({ first: rows[0]?.key ?? '', suggested: sourceOf(rows, prefix) });
+  };
+  const run = async (): Promise<Done> => {
+    const { rows, isCut } = await readFile(chosen());
+    const odd = rows.find(({ key }) => moved(key) === '')?.key;
+    if (odd) throw new Error(`Nothing was written: “Prefix in the file” does not fit the key ${showBinary(odd)}.`);
+    const renamed = rows.map((row) => ({ ...row, key: moved(row.key) }));
+    const tally: Tally = { written: 0, existing: 0, ended: 0 };
+    const part = (): string => `${count(tally.written)} of ${counted(rows.length, 'key')}`;
+    const onDone = (outcome: keyof Tally): void => {
+      tally[outcome] += 1;
+      setProgress(`${part()} written so far.`);
+    };
+    await writeKeys(keyspace, renamed, { signal, onDone })
+      .catch((error: unknown) => Promise.reject(new Unfinished(`It has written ${part()}`, error)))
+      .finally(() => setProgress(undefined));
+    if (!signal.aborted) closeDialog();
+    const isWhole = tally.written + tally.existing + tally.ended === rows.length;
+    const text = isWhole ? `Imported ${counted(tally.written, 'key')}.` : `The import has stopped after ${part()}.`;
+    return { text: `${text}${skippedIn(tally)}${isCut ? ` But ${CUT_EXPORT}.` : ''}` };
   };
   return (
-    <Dialog title={`Import keys into ${place.keyspace}`} onClose={onClose}>
-      <p>The keys keep their names and expiry, and overwrite existing ones.</p>
-      <p role="status">
-        {skipped === undefined
-          ? written !== undefined && `${count(written)} written so far.`
-          : `Imported ${counted(written ?? 0, 'key')}.`}
-        {skipped ? ` Skipped ${count(skipped)} that had expired or had a lease.` : ''}
-        {result?.isCut ? ` But ${CUT_EXPORT}.` : ''}
-      </p>
-      <Form action="Import" run={run}>
+    <>
+      <h2 id="dialog-title">Import keys into {keyspace}</h2>
+      <p role="status">{progress ?? 'The keys keep their expiry, and overwrite existing ones.'}</p>
+      <Form action="Import" title={`Import into ${folderOf({ keyspace, prefix: target })}`} run={run}>
         <label>
           A file from Export or kvorum export
-          <input ref={input} type="file" required />
+          <input ref={input} type="file" required onChange={() => void look()} />
         </label>
-        <Cancel label={skipped === undefined ? 'Cancel' : 'Close'} />
+        <Field label="Prefix in the file" name="source" defaultValue={suggested} onInput={onInput} />
+        <Field label="Target prefix, which replaces it" name="target" defaultValue={prefix} onInput={onInput} />
+        {moved(first) && <p>{`${showBinary(first)} is written as ${showBinary(moved(first))}`}</p>}
+        {cancel}
       </Form>
-    </Dialog>
+    </>
   );
 }
 
-function DeleteFolder({ place, total, onClose }: Props & Closable): JSX.Element {
-  const [deleted, begin] = useSteps();
-  const run = async (): Promise<void> => {
-    const steps = begin();
-    await deleteKeys(place, steps);
-    if (!steps.signal.aborted) onClose();
-  };
+function showBinary(binary: string): string {
+  return showKey({ key: new TextDecoder().decode(bytesOf(binary)) });
+}
+
+function DeleteFolder({ place, total, signal }: Open): JSX.Element {
+  const [deleted, setDeleted] = useState<number>();
+  const [position, problem] = usePolled(() => readPosition(place));
+  const { keepMs = Number.POSITIVE_INFINITY, risk } = position?.history ?? {};
+  const warning =
+    (problem && 'It is not known whether Undo will work, because the node does not say how long the history stays.') ??
+    (risk && `Undo may stop working within seconds, because ${risks[risk]}.`) ??
+    (keepMs < SHORT_HISTORY_MS && `Undo works for only ${duration(keepMs)}, by the setting history.`);
+  // The dialog would cover the outcome, which has the Undo also after a failure.
+  const close = (): unknown => signal.aborted || closeDialog();
+  const run = (): Promise<Done> => deleteFolder(place, signal, setDeleted).finally(close);
   return (
-    <Dialog title={`Delete the folder ${showKey({ key: place.prefix })}?`} onClose={onClose}>
+    <>
+      <h2 id="dialog-title">Delete the folder {showKey({ key: place.prefix })}?</h2>
       <p role="status">
         {deleted === undefined
-          ? `This deletes ${total === undefined ? 'all keys' : counted(total, 'key')} in it and its folders, in the keyspace ${place.keyspace}.`
+          ? `This deletes ${total === undefined ? 'an unknown number of keys' : counted(total, 'key')} in it and its folders, in the keyspace ${place.keyspace}.`
           : `${count(deleted)} deleted. Cancel keeps the others.`}
       </p>
-      <Form action="Delete" run={run} isDestructive>
-        <Cancel />
+      <p class={warning ? 'conflict' : 'quiet'} role="status">
+        {warning || (position ? 'Undo can bring them back, except those with a lease.' : 'Checking the history …')}
+      </p>
+      <Form action="Delete" title={`Delete ${folderOf(place)}`} run={run} isDestructive>
+        {cancel}
       </Form>
-    </Dialog>
+    </>
   );
 }

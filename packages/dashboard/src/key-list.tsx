@@ -2,9 +2,9 @@
 import type { JSX, RefObject, TargetedKeyboardEvent } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { messageOf } from './request.js';
-import { type Entry, readEntries } from './entries.js';
+import { type Entry, readEntries, startBefore } from './entries.js';
 import { entriesFrom, type EntryList, indexOf, merged } from './entry-list.js';
-import { count } from './format.js';
+import { counted } from './format.js';
 import { keyPath, type Row, showKey } from './key.js';
 import { DetailCells, useDetails } from './key-details.js';
 import { boundsOf, type KeyPlace } from './place.js';
@@ -57,17 +57,23 @@ interface Arrows {
 function useEntries(place: KeyPlace, status: StoreStatus, first: number): Listing {
   const { start } = boundsOf(place);
   const [entries, setKnown] = useState<EntryList>({ parts: [], length: 0, next: start });
-  const [problem, setProblem] = useState<string | undefined>('Loading …');
+  const [problem, setProblem] = useState<string>();
   const isReading = useRef(false);
   /** The revision and first visible row at the last refresh. */
   const fresh = useRef('');
-  const read = async (from: string, seen = fresh.current): Promise<void> => {
+  const read = async (wanted: string, seen = fresh.current): Promise<void> => {
     const { revision } = status;
     if (isReading.current || revision === undefined) return;
     isReading.current = true;
     try {
       const rows = place.isInFolders ? pageRows.folders : pageRows.keys;
-      const page = await readEntries(place, { start: from, count: rows, revision });
+      let from = wanted;
+      let page = await readEntries(place, { start: from, count: rows, revision });
+      // The first visible row is gone. Those above it move into view, and may be gone too.
+      if (from !== start && from !== entries.next && page.entries[0]?.at !== from) {
+        from = await startBefore(place, from, VISIBLE_ROWS);
+        page = await readEntries(place, { start: from, count: rows + VISIBLE_ROWS, revision });
+      }
       setKnown((before) => merged(before, from, page));
       setProblem(undefined);
       fresh.current = seen;
@@ -77,11 +83,13 @@ function useEntries(place: KeyPlace, status: StoreStatus, first: number): Listin
     isReading.current = false;
   };
   useEffect(() => {
-    const seen = `${status.cursor ?? status.revision} ${first}`;
-    if (seen !== fresh.current) void read((first > 0 && entriesFrom(entries, first, 1)[0]?.at) || start, seen);
+    const from = (first > 0 && entriesFrom(entries, first, 1)[0]?.at) || start;
+    const seen = `${status.cursor ?? status.revision} ${from}`;
+    if (seen !== fresh.current || problem !== undefined) void read(from, seen);
   }, [status]);
   const loadMore = (): void => void (entries.next !== undefined && read(entries.next));
-  return { entries, problem: status.problem ?? problem, loadMore };
+  const why = status.problem ?? problem;
+  return { entries, problem: why && `This list is not up to date: ${why}. Trying again …`, loadMore };
 }
 
 interface Listing {
@@ -147,9 +155,10 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
   const known = useDetails(place, shown.slice(firstVisible - first).slice(0, VISIBLE_ROWS), status.polls);
   const total = status.count ?? entries.length;
   const more = status.count === undefined && entries.next !== undefined ? ' so far' : '';
+  const size = entries.length === 0 && entries.next !== undefined ? 'Loading …' : counted(total, 'key') + more;
   return (
     <>
-      <p class="quiet">{problem ?? known.problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}${more}`}</p>
+      <p class={problem ? 'danger' : 'quiet'}>{problem ?? known.problem ?? size}</p>
       <div class={`columns quiet ${layout}`} aria-hidden="true">
         <span>Key</span>
         <span class="preview">Value</span>

@@ -1,57 +1,27 @@
-/** Deletes and imports many keys, in small steps so that other writes need not wait. */
+/** Imports and writes many keys, in small steps so that other writes need not wait. */
 import { exportsOpenedBy } from '@kvorum/protocol/internal/export-marks.js';
-import { copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
-import { baseOf, binaryOf, percent, rangeQuery, textOf } from './key.js';
-import { boundsOf, type KeyPlace } from './place.js';
-import { RequestError, requestRows, sendTxn } from './request.js';
+import { copyPasses, copyPassOf, recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
+import { count } from './format.js';
+import { baseOf, binaryOf, bytesOf, percent, textOf } from './key.js';
+import { mayHaveHappened, request, RequestError, sendTxn } from './request.js';
 
 /** Within the limits of a transaction. */
-const KEYS_PER_STEP = 128;
-const CHARS_PER_STEP = 1_000_000;
+export const KEYS_PER_STEP = 128;
+const BYTES_PER_STEP = 1_000_000;
 /** The page holds the whole file, to check it before the first write. */
 const FILE_MIB_MAX = 32;
 const OTHER_FILES = 'This page reads the JSON Lines of Export. For other files, use kvorum import.';
 
-export interface Steps {
-  readonly signal: AbortSignal;
-  readonly onDone: (count: number) => void;
-}
-
-/** In one transaction, or one by one if the keys have several slots. */
-async function apply(keyspace: string, operations: readonly object[], steps: Steps): Promise<void> {
-  try {
-    await sendTxn(keyspace, [], operations);
-    steps.onDone(operations.length);
-  } catch (error) {
-    if (!(error instanceof RequestError && error.code === 'CROSS_SLOT') || operations.length === 1) throw error;
-    await Promise.all(operations.map((operation) => apply(keyspace, [operation], steps)));
-  }
-}
-
-/** @param place a whole folder, without `within` */
-export async function deleteKeys(place: KeyPlace, steps: Steps): Promise<void> {
-  const { start, end } = boundsOf(place);
-  // The node logs a large delete by its first list.
-  let range = `prefix=${percent(start)}&forDelete`;
-  for (;;) {
-    const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?keys&limit=${KEYS_PER_STEP}&${range}`);
-    const last = rows.at(-1);
-    if (last === undefined || steps.signal.aborted) return;
-    const deletes = rows.map((row) => ({ deleteBase64: btoa(binaryOf(row)) }));
-    await apply(place.keyspace, deletes, steps);
-    range = rangeQuery(`${binaryOf(last)}\0`, end);
-  }
-}
-
 /** With binary strings. */
-interface Imported {
+export interface Exported {
   readonly key: string;
   readonly value: string;
   /** Infinite if it never expires, and 0 if it has a lease: without that, a lock would be held for ever. */
   readonly expiresAtMs: number;
 }
 
-function importedOf(line: string): Imported | undefined {
+/** Undefined if the line has no key with its value. */
+export function exportedOf(line: string): Exported | undefined {
   try {
     const row = JSON.parse(line);
     const [key, value] = ['key', 'value'].map((name) => {
@@ -66,62 +36,111 @@ function importedOf(line: string): Imported | undefined {
   }
 }
 
-async function readFile(file: File, prefix: string): Promise<{ rows: readonly Imported[]; isCut: boolean }> {
+export async function readFile(file: File): Promise<{ rows: readonly Exported[]; isCut: boolean }> {
   if (file.size > FILE_MIB_MAX * 2 ** 20) throw new Error(`The file is over ${FILE_MIB_MAX} MiB. Use kvorum import.`);
   const text = textOf(new Uint8Array(await file.arrayBuffer()));
   if (text === undefined) throw new Error(`The file is not UTF-8. ${OTHER_FILES}`);
-  const rows = new Map<string, Imported>();
+  const rows = new Map<string, Exported>();
   let unended = 0;
   for (const [at, line] of text.split(/\r?\n/).entries()) {
     if (line.trim() === '') continue;
-    const row = importedOf(line.trim());
+    const row = exportedOf(line.trim());
     if (row === undefined) throw new Error(`Line ${at + 1} is no exported key, so nothing was written. ${OTHER_FILES}`);
-    if (!row.key.startsWith(binaryOf({ key: prefix }))) {
-      throw new Error(`The key in line ${at + 1} has another prefix, so nothing was written. Clear the filter first.`);
-    }
     rows.set(row.key, row);
     unended += exportsOpenedBy(line);
   }
   return { rows: [...rows.values()], isCut: unended > 0 };
 }
 
-export interface ImportResult {
-  /** Keys that had a lease or have expired. */
-  readonly skipped: number;
-  /** The file is only the start of an export. */
-  readonly isCut: boolean;
+/** The prefix that `target` should replace: itself if all keys have it, otherwise the folder that they share. */
+export function sourceOf(rows: readonly Exported[], target: string): string {
+  let folder = rows[0]?.key.replace(/[^/]+$/, '') ?? '';
+  for (const { key } of rows) while (!key.startsWith(folder)) folder = folder.replace(/[^/]*\/$/, '');
+  const prefix = binaryOf({ key: target });
+  return rows.every(({ key }) => key.startsWith(prefix)) ? target : textOf(bytesOf(folder)) || target;
 }
 
-export async function importKeys({ keyspace, prefix }: KeyPlace, file: File, steps: Steps): Promise<ImportResult> {
-  const { rows, isCut } = await readFile(file, prefix);
-  const rowsIn = (pass: ReturnType<typeof copyPassOf>) =>
-    rows.filter(({ key, value }) => copyPassOf(key, value) === pass);
-  const skipped =
-    (await writeKeys(keyspace, rowsIn('others'), steps)) + (await writeKeys(keyspace, rowsIn('jobs'), steps));
-  for (const { key, value } of rowsIn('groups')) {
-    if (steps.signal.aborted) break;
-    const write = { setBase64: btoa(key), valueBase64: btoa(value) };
-    await sendTxn(keyspace, [{ keyBase64: btoa(key), version: 0 }], [write]);
-    steps.onDone(1);
-  }
-  return { skipped, isCut };
+/** How many keys were written, were left because they exist, and had expired or had a lease. */
+export type Tally = Record<'written' | 'existing' | 'ended', number>;
+
+export function skippedIn({ existing, ended }: Tally): string {
+  const inUse = existing > 0 ? ` Skipped ${count(existing)} whose name is in use.` : '';
+  return inUse + (ended > 0 ? ` Skipped ${count(ended)} that had expired or had a lease.` : '');
 }
 
-/** Returns how many keys it has skipped. */
-async function writeKeys(keyspace: string, rows: readonly Imported[], steps: Steps): Promise<number> {
-  let [batch, chars, skipped]: [object[], number, number] = [[], 0, 0];
-  for (const { key, value, expiresAtMs } of rows) {
-    if (batch.length === KEYS_PER_STEP || (batch.length > 0 && chars + key.length + value.length > CHARS_PER_STEP)) {
-      await apply(keyspace, batch, steps);
-      [batch, chars] = [[], 0];
+interface Writing {
+  readonly signal?: AbortSignal;
+  readonly keepsExisting?: boolean;
+  readonly onDone: (outcome: keyof Tally, key: string) => void;
+}
+
+export async function writeKeys(keyspace: string, rows: readonly Exported[], writing: Writing): Promise<void> {
+  const write = async (some: readonly Exported[], keepsExisting: boolean): Promise<boolean> => {
+    const absent = keepsExisting ? some.map(({ key }) => ({ keyBase64: btoa(key), version: 0 })) : [];
+    const sets = some.map((row) => ({ setBase64: btoa(row.key), valueBase64: btoa(row.value), ttl: ttlOf(row) }));
+    const large = keepsExisting && some.find(({ key, value }) => 2 * key.length + value.length > BYTES_PER_STEP);
+    const isWritten = await (large ? createLarge(keyspace, large) : sendTxn(keyspace, absent, sets));
+    const outcome = isWritten ? 'written' : 'existing';
+    if (isWritten || some.length === 1) for (const { key } of some) writing.onDone(outcome, key);
+    return isWritten;
+  };
+  for (const pass of copyPasses) {
+    const own = rows.filter(({ key, value }) => copyPassOf(key, value) === pass);
+    for (const step of stepsOf(own, ({ key, value }) => 2 * key.length + value.length)) {
+      if (writing.signal?.aborted) return;
+      const nowMs = Date.now();
+      for (const { key, expiresAtMs } of step) if (expiresAtMs <= nowMs) writing.onDone('ended', key);
+      const live = step.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
+      // Recipes compare the revisions of their keys. For example, a job with two equal ones counts as active.
+      const isAlone = live.some(({ key }) => Object.values(recipeFolders).some((folder) => key.includes(folder)));
+      await togetherOrAlone(live, (some) => write(some, writing.keepsExisting ?? pass === 'groups'), isAlone);
     }
-    if (steps.signal.aborted) return skipped;
-    const leftMs = expiresAtMs - Date.now();
-    const ttl = Number.isFinite(leftMs) ? `${leftMs}ms` : undefined;
-    if (leftMs > 0) batch.push({ setBase64: btoa(key), valueBase64: btoa(value), ttl });
-    else skipped += 1;
-    chars += key.length + value.length;
   }
-  if (batch.length > 0) await apply(keyspace, batch, steps);
-  return skipped;
+}
+
+function ttlOf({ expiresAtMs }: Exported): string | undefined {
+  return Number.isFinite(expiresAtMs) ? `${Math.max(1, expiresAtMs - Date.now())}ms` : undefined;
+}
+
+/** Says whether the key was new. In a transaction, the condition would count towards the limit of one write. */
+function createLarge(keyspace: string, row: Exported): Promise<boolean> {
+  // With plain slashes, the browser would resolve `..` in the name.
+  const path = `${baseOf(keyspace)}/kv/${percent(row.key).replaceAll('/', '%2f')}`;
+  const put = { method: 'PUT', headers: { 'X-Kvorum-Dashboard': '1', 'If-None-Match': '*' }, body: bytesOf(row.value) };
+  return request(ttlOf(row) ? `${path}?ttl=${ttlOf(row)}` : path, put).then(Boolean, (error: RequestError) =>
+    error.code === 'CONDITION_FAILED' ? false : Promise.reject(error),
+  );
+}
+
+/** Each step fits into a transaction, or has only one row. */
+export function stepsOf<T>(rows: readonly T[], sizeOf: (row: T) => number): readonly (readonly T[])[] {
+  const steps: T[][] = [];
+  let room = 0;
+  for (const row of rows) {
+    room -= sizeOf(row);
+    if (room < 0 || steps.at(-1)?.length === KEYS_PER_STEP) {
+      steps.push([]);
+      room = BYTES_PER_STEP - sizeOf(row);
+    }
+    steps.at(-1)?.push(row);
+  }
+  return steps;
+}
+
+/** Says whether its condition held. */
+type Transact<T> = (some: readonly T[]) => Promise<boolean>;
+
+/**
+ * Sends one transaction for all rows. If its condition fails or the keys have several slots, sends one for each, and
+ * waits for all of them even after a failure, so that the caller's count is final.
+ */
+export async function togetherOrAlone<T>(rows: readonly T[], run: Transact<T>, isAlone = false): Promise<void> {
+  try {
+    if (!isAlone && rows.length > 1 && (await run(rows))) return;
+  } catch (error) {
+    if (!(error instanceof RequestError && error.code === 'CROSS_SLOT')) throw error;
+  }
+  const errors: unknown[] = [];
+  await Promise.all(rows.map((row) => run([row]).catch((error: unknown) => errors.push(error))));
+  if (errors.length > 0) throw errors.find(mayHaveHappened) ?? errors[0];
 }

@@ -1,5 +1,6 @@
 /** Polls the revision and the key count of a keyspace to detect changes. */
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { useActions } from './action.js';
 import { baseOf } from './key.js';
 import { copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
 import { messageOf, request, RequestError, requestJson } from './request.js';
@@ -11,7 +12,7 @@ export interface StoreStatus {
   readonly revision: number | undefined;
   /** Takes the place of the revision 0: it changes with every write. */
   readonly cursor: string | undefined;
-  /** How many keys begin with the prefix. The HTTP API cannot count a range. */
+  /** How many keys begin with the prefix. Undefined while that is not known, and for a range. */
   readonly count: number | undefined;
   readonly problem: string | undefined;
   /** The node answers, but the cluster does not. */
@@ -35,13 +36,14 @@ async function fetchStatus(keyspace: string, range: string): Promise<Partial<Sto
     const { count, revision } = await requestJson<StoreStatus>(`${keys}&count`);
     return { count, revision, cursor: revision === 0 ? cursorIn(await head()) : undefined, problem: undefined };
   } catch (error) {
-    return { problem: messageOf(error), isUnavailable: error instanceof RequestError && error.status === 503 };
+    const isUnavailable = error instanceof RequestError && error.status === 503;
+    return { count: undefined, problem: messageOf(error), isUnavailable };
   }
 }
 
 /**
- * Returns a new object once a second. Polls instead of watching, because a browser opens only six connections to a host
- * across all tabs: a few watches would block all other requests.
+ * Returns a new object once a second, and after each action. Polls instead of watching, because a browser opens only
+ * six connections to a host across all tabs: a few watches would block all other requests.
  */
 export function useStoreStatus(place: KeyPlace, mayList: boolean): StoreStatus {
   const { keyspace } = place;
@@ -49,11 +51,13 @@ export function useStoreStatus(place: KeyPlace, mayList: boolean): StoreStatus {
   // A revision must not be used for another keyspace or slot. Only `default` is known to have no slots.
   const scope = keyspace === 'default' ? '' : `${keyspace}/${range}`;
   const [known, setKnown] = useState({ ...none, scope });
+  const actions = useActions();
+  useLayoutEffect(() => setKnown((before) => ({ ...before, count: undefined })), [range]);
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isStopped = false;
     const poll = async (): Promise<void> => {
-      const change = document.hidden || !mayList ? {} : await fetchStatus(keyspace, range);
+      const change = document.hidden || !mayList ? { count: undefined } : await fetchStatus(keyspace, range);
       if (isStopped) return;
       setKnown((before) => ({
         ...(before.scope === scope ? before : none),
@@ -68,6 +72,6 @@ export function useStoreStatus(place: KeyPlace, mayList: boolean): StoreStatus {
       isStopped = true;
       clearTimeout(timer);
     };
-  }, [keyspace, range, mayList]);
+  }, [keyspace, range, mayList, actions]);
   return known.scope === scope ? known : none;
 }

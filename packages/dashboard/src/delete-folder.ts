@@ -1,0 +1,113 @@
+/**
+ * Deletes a folder in steps, and brings it back from the history.
+ *
+ * A step deletes its keys only if they are as it has listed them, so the position of that list has the deleted values.
+ * A key that has changed meanwhile is deleted alone, and has its value at the revision before that.
+ */
+import { copyPasses, copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
+import { type Action, type Done, Unfinished } from './action.js';
+import { count, counted } from './format.js';
+import { baseOf, binaryOf, percent, rangeQuery, type Row, showKey } from './key.js';
+import { exportedOf, KEYS_PER_STEP, skippedIn, stepsOf, type Tally, togetherOrAlone, writeKeys } from './many-keys.js';
+import { boundsOf, type KeyPlace, rangeQueryOf } from './place.js';
+import { mayHaveHappened, request, RequestError, requestJson, rowsOf, send } from './request.js';
+
+/** Keys that were deleted, or may have been, and the query of a list that has their last values. */
+type Part = { readonly query: string; readonly keys: Set<string> };
+
+type OnCount = (deleted: number) => void;
+
+/** @param place a whole folder, without `within` */
+export async function deleteFolder(place: KeyPlace, signal: AbortSignal, onCount: OnCount): Promise<Done> {
+  const { start, end } = boundsOf(place);
+  const base = baseOf(place.keyspace);
+  const parts: Part[] = [];
+  let deleted = 0;
+  const remove = async (rows: readonly Row[], { keys }: Part): Promise<boolean> => {
+    const names = rows.map(binaryOf);
+    const unchanged = rows.map((row) => ({ keyBase64: btoa(binaryOf(row)), modRevision: row.modRevision }));
+    const deletes = names.map((name) => ({ deleteBase64: btoa(name) }));
+    // oxlint-disable-next-line unicorn/no-thenable -- the HTTP API has this name, and the object is never awaited
+    const txn = { if: unchanged, then: deletes, else: rows.length === 1 ? deletes : [] };
+    const response = await send('POST', `${base}/txn`, txn).catch((error: unknown) => {
+      if (mayHaveHappened(error)) for (const name of names) keys.add(name);
+      throw error;
+    });
+    const { succeeded, revision, results } = await response.json();
+    if (results[0]?.deleted !== 1) return succeeded;
+    for (const name of names) {
+      if (succeeded) keys.add(name);
+      else parts.push({ query: `${rangeQuery(name, `${name}\0`)}&revision=${revision - 1}`, keys: new Set([name]) });
+    }
+    onCount((deleted += names.length));
+    return succeeded;
+  };
+  const undo = (): Action | undefined => (parts.some(({ keys }) => keys.size > 0) ? undoOf(place, parts) : undefined);
+  const some = (): string => `${counted(deleted, 'key')} of ${folderOf(place)}`;
+  try {
+    // The node logs a large delete by its first list.
+    for (let range = `prefix=${percent(start)}&forDelete`; ; ) {
+      // The sizes keep each list of Undo short.
+      const response = await request(`${base}/kv/?preview&limit=${KEYS_PER_STEP}&${range}`);
+      const cursor = response.headers.get('X-Kvorum-Cursor');
+      const position = cursor === null ? `revision=${response.headers.get('X-Kvorum-Revision')}` : `cursor=${cursor}`;
+      const steps = stepsOf(await rowsOf(response), (row) => 3 * binaryOf(row).length + (row.size ?? 0));
+      if (steps.length === 0) return { text: `Deleted ${some()}.`, undo: undo() };
+      for (const step of steps) {
+        if (signal.aborted) return { text: `Stopped after deleting ${some()}.`, undo: undo() };
+        const names = step.map(binaryOf);
+        const query = `${rangeQuery(names[0] ?? '', end)}&limit=${step.length}&${position}`;
+        const part = { query, keys: new Set<string>() };
+        parts.push(part);
+        await togetherOrAlone(step, (rows) => remove(rows, part));
+        range = rangeQuery(`${names.at(-1)}\0`, end);
+      }
+    }
+  } catch (error) {
+    throw new Unfinished(`It has deleted ${counted(deleted, 'key')}`, error, undo());
+  }
+}
+
+export function folderOf({ keyspace, prefix }: Pick<KeyPlace, 'keyspace' | 'prefix'>): string {
+  return prefix === '' ? keyspace : `${showKey({ key: prefix })} in ${keyspace}`;
+}
+
+type Outlook = { readonly keepMs?: number; readonly risk?: 'cache' | 'full' };
+
+/** `now` is by the node's clock. */
+export function readPosition(place: KeyPlace): Promise<{ now: string; history?: Outlook }> {
+  return requestJson(`${baseOf(place.keyspace)}/position?${rangeQueryOf(place)}`);
+}
+
+/** A key that is dealt with leaves its part, so a second run continues one that has failed. */
+function undoOf(place: KeyPlace, parts: readonly Part[]): Action {
+  const tally: Tally = { written: 0, existing: 0, ended: 0 };
+  const back = (): string => `Brought back ${counted(tally.written, 'key')} of ${folderOf(place)}`;
+  const restore = async ({ query, keys }: Part, pass: string, aheadMs: number): Promise<void> => {
+    const lines = (await (await request(`${baseOf(place.keyspace)}/kv/?lifetimes&${query}`)).text()).split('\n');
+    const rows = lines
+      .flatMap((line) => exportedOf(line) ?? [])
+      .filter(({ key, value }) => keys.has(key) && copyPassOf(key, value) === pass)
+      .map((row) => ({ ...row, expiresAtMs: row.expiresAtMs + aheadMs }));
+    const onDone = (outcome: keyof Tally, key: string): void => void (tally[outcome] += Number(keys.delete(key)));
+    await writeKeys(place.keyspace, rows, { keepsExisting: true, onDone });
+  };
+  const run = async (): Promise<Done> => {
+    try {
+      const aheadMs = await readPosition(place).then(({ now }) => Date.now() - Date.parse(now));
+      for (const pass of copyPasses)
+        for (const part of parts.filter(({ keys }) => keys.size > 0))
+          await restore(part, pass, aheadMs).catch((error: unknown) => {
+            // Later parts have later positions, which may still be there. The keys of this one are counted below.
+            if (!(error instanceof RequestError && error.code === 'COMPACTED')) throw error;
+          });
+    } catch (error) {
+      throw new Unfinished(back(), error);
+    }
+    const lost = parts.reduce((sum, { keys }) => sum + keys.size, 0);
+    const text = `${back()}.${skippedIn(tally)}`;
+    if (lost > 0) throw new Error(`${text} The history no longer has the other ${count(lost)}. Use a backup for them.`);
+    return { text };
+  };
+  return { title: `Undo the delete of ${folderOf(place)}`, run };
+}
