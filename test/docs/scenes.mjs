@@ -1,6 +1,7 @@
 /**
  * What a reader does with the lines of the docs. `line('cli: kvorum ls')` is the line of docs/cli.md that begins like
  * this, and `shown(…)` is the output below it. All other commands prepare what the page assumes, or check the result.
+ * Longer than 400 lines because each line of the docs needs a step.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -38,6 +39,7 @@ export const scenes = {
     await undoDelete(here, docs);
     await findDelete(here, node, docs);
     await leaseAndLock(here, docs);
+    await freeLock(here, docs);
     await node.stop();
   },
 
@@ -281,6 +283,13 @@ async function leaseAndLock(here, { line }) {
   const observer = await here.open(line('cli: kvorum elect scheduler'), new RegExp(await here.run('hostname')));
   leader.pressEnter();
   await Promise.all([leader.endsWith(0), observer.stop(), keeper.stop()]);
+}
+
+async function freeLock(here, { line }) {
+  await here.open("kvorum lock nightly-report -- sh -c 'echo stuck; read line'", /stuck/);
+  const { key, createRevision } = JSON.parse(await here.run(line('recipes: kvorum ls')));
+  await here.run(line('recipes: kvorum txn').replaceAll('KEY', key).replace('REVISION', createRevision));
+  assert.equal(await here.run('kvorum ls locks/nightly-report/ --count'), '0');
 }
 
 /** Closes the demo under load, gives and revokes rights, and opens it again. */
