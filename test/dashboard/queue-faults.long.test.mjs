@@ -63,6 +63,7 @@ for (const { name, state, title, after } of buttons) {
     const { page, stateOf, before } = await openWork(t, state);
     const writes = [];
     page.on('request', (request) => isWrite(request) && writes.push(request.url()));
+    await button(page, name).click({ trial: true });
     const { x, y } = await button(page, name).boundingBox();
     // Without a fixed time, the pause would jump ahead.
     const nowMs = Date.now();
@@ -108,6 +109,22 @@ for (const { name, state, title, after } of buttons) {
     assert.deepEqual(await stateOf(), { ...before, ...other.after });
   });
 }
+
+test('a click misses a row that somebody else has just moved under the pointer', { skip }, async (t) => {
+  const { page, queue } = await openWork(t, 'dead');
+  await button(page, 'Retry').click({ trial: true });
+  const hit = await button(page, 'Retry').evaluateHandle((retry) => {
+    const { x, y } = retry.getBoundingClientRect();
+    const { promise, resolve } = Promise.withResolvers();
+    const look = () => resolve(document.elementFromPoint(x + 9, y + 9).tagName);
+    new MutationObserver(look).observe(retry.closest('ol'), { childList: true });
+    return { promise };
+  });
+  await queue.retry('d0');
+  assert.equal(await hit.evaluate(({ promise }) => promise), 'DIV');
+  await button(page, 'Retry').click();
+  await outcome(page, 'done', 'Retried d1').waitFor();
+});
 
 test('Retry all says how many it has retried before it failed', { skip }, async (t) => {
   const { page, queue } = await openWork(t, 'dead');

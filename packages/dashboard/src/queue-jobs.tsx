@@ -3,7 +3,7 @@ import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import type { JobState } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ActionButton } from './action.js';
 import { dateAndTime } from './format.js';
 import { Coloured } from './json.js';
@@ -27,6 +27,8 @@ import {
 
 /** The rest of a longer error is shown on demand. */
 const ERROR_CHARS = 500;
+/** A click this soon after a row has moved was meant for the row that was there before. */
+const MOVED_MS = 500;
 
 interface JobsProps {
   readonly queue: Queue;
@@ -36,7 +38,9 @@ interface JobsProps {
 export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: JobState }): JSX.Element {
   return (
     <Paged read={(after, known) => readJobs(queue, state, after, known)}>
-      {(job, rows) => <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows} mayChange={mayChange} />}
+      {(job, rows, at) => (
+        <JobItem key={job.value.keys.name} queue={queue} job={job} at={at} rows={rows} mayChange={mayChange} />
+      )}
     </Paged>
   );
 }
@@ -92,7 +96,7 @@ export function Repeating({ queue }: { readonly queue: Queue }): JSX.Element {
 
 interface PagedProps<T> {
   readonly read: (after: string, known: LargeRows | undefined) => Promise<Page<T>>;
-  readonly children: (item: T, rows: LargeRows) => JSX.Element;
+  readonly children: (item: T, rows: LargeRows, at: number) => JSX.Element;
 }
 
 function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
@@ -110,7 +114,7 @@ function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
       {shown === undefined && !problem && <p class="quiet">Loading …</p>}
       {shown?.items.length === 0 && <p class="quiet">{starts.length === 0 ? 'None.' : 'None on this page.'}</p>}
       <ol class="jobs" aria-label="Jobs">
-        {shown?.items.map((item) => children(item, shown.rows))}
+        {shown?.items.map((item, at) => children(item, shown.rows, at))}
       </ol>
     </>
   );
@@ -119,12 +123,15 @@ function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
 interface JobItemProps {
   readonly queue: Queue;
   readonly job: Job;
+  /** Its place in the list. */
+  readonly at?: number;
   readonly rows: LargeRows;
   readonly mayChange: boolean;
   readonly showsState?: boolean;
 }
 
-function JobItem({ queue, job, rows, mayChange, showsState }: JobItemProps): JSX.Element {
+function JobItem(props: JobItemProps): JSX.Element {
+  const { queue, job, rows, mayChange, showsState } = props;
   const { id, value, group, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
   const { keys, json } = value;
   // The link leads to the key with the whole value.
@@ -146,7 +153,7 @@ function JobItem({ queue, job, rows, mayChange, showsState }: JobItemProps): JSX
             {fact}
           </span>
         ))}
-        {mayChange && job.state !== 'active' && <Buttons queue={queue} job={job} rows={rows} mayChange={mayChange} />}
+        {mayChange && job.state !== 'active' && <Buttons {...props} />}
       </div>
       <Value json={json} />
       {typeof progress === 'string' && (
@@ -166,7 +173,10 @@ function JobItem({ queue, job, rows, mayChange, showsState }: JobItemProps): JSX
   );
 }
 
-function Buttons({ queue, job: { id, state, value }, rows }: JobItemProps): JSX.Element {
+function Buttons({ queue, job: { id, state, value }, rows, at }: JobItemProps): JSX.Element {
+  const element = useRef<HTMLSpanElement>(null);
+  // Only these buttons wait: the rows of a busy queue move all the time, and Pause must work then.
+  useLayoutEffect(() => void element.current?.animate({ pointerEvents: ['none', 'none'] }, MOVED_MS), [at]);
   const shown = `${showKey({ key: id })} of ${showFullName(queue, queue.name)}`;
   const change = (done: string, writesOf: typeof retryWrites) => async (): Promise<string> => {
     if (await changeLetter(queue, value.keys, rows, writesOf)) return `${done} ${shown}.`;
@@ -179,7 +189,7 @@ function Buttons({ queue, job: { id, state, value }, rows }: JobItemProps): JSX.
     </ActionButton>
   );
   return (
-    <span class="buttons">
+    <span ref={element} class="buttons">
       {state === 'delayed' && button('Run now', () => runNow(queue, id).then(() => `The job ${shown} is due now.`))}
       {state === 'dead' && button('Retry', change('Retried', retryWrites))}
       {state === 'dead'
