@@ -280,7 +280,7 @@ test('odd names, ids, values and errors stay text, and nested queues are apart',
   await queues.nth(names.length - 1).waitFor();
   await checkLooks(page, 'queues-odd');
   for (const [at, name] of names.toSorted().entries()) {
-    const shown = (text) => (text.includes('\n') ? JSON.stringify(text) : text);
+    const shown = (text) => (/\n| {2}/.test(text) ? JSON.stringify(text).replace('  ', '\\u{20} ') : text);
     await queues.nth(at).waitFor();
     assert.deepEqual((await queues.nth(at).locator('td').allTextContents()).slice(0, 5), [
       shown(name),
