@@ -113,3 +113,19 @@ export async function checkLooks(page, name) {
 
 export const openKeys = (t, query) => open(t, { path: `#keys?${query}` });
 export const press = (page, name) => page.getByRole('button', { name, exact: true }).click();
+
+/** Clicks twice at one place, this far apart by the page's clock, which must be installed. */
+export async function clickTwice(page, button, apartMs) {
+  await button.click({ trial: true });
+  const { x, y } = await button.boundingBox();
+  // Without a fixed time, the pause would jump ahead.
+  const nowMs = await page.evaluate(() => Date.now());
+  await page.clock.setFixedTime(nowMs);
+  await page.clock.pauseAt(nowMs);
+  await page.mouse.click(x + 9, y + 9);
+  await page.clock.runFor(apartMs);
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await page.clock.setSystemTime(nowMs + apartMs);
+  await page.clock.resume();
+}

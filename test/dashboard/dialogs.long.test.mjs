@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { node, open, press, skip, useNode } from './browser.mjs';
+import { clickTwice, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -79,30 +79,27 @@ test('on a phone, no dialog is left hidden behind a key', { skip }, async (t) =>
 
 test('a double click in a dialog, or on Undo, sends one transaction', { skip }, async (t) => {
   const page = await open(t, { path: '#keys?prefix=double/' });
+  await page.clock.install();
   let sent = 0;
   page.on('request', (request) => (sent += Number(request.url().endsWith('/txn'))));
-  const clickTwice = async (name, apartMs, inside = page.getByRole('dialog')) => {
+  const sendOnce = async (name, apartMs, inside = page.getByRole('dialog')) => {
     const button = inside.getByRole('button', { name, exact: true });
-    await button.click({ trial: true });
     sent = 0;
-    await page.mouse.click(...(await button.boundingBox().then(({ x, y }) => [x + 5, y + 5])));
-    await page.waitForTimeout(apartMs);
-    await page.mouse.down({ clickCount: 2 });
-    await page.mouse.up({ clickCount: 2 });
+    await clickTwice(page, button, apartMs);
     await button.waitFor({ state: 'detached' });
     assert.deepEqual([sent, await page.locator('[role=alert]:not(:empty)').count()], [1, 0], `${name} ${apartMs}`);
   };
   for (const apartMs of [120, 250, 300]) {
     await press(page, 'New key');
     await page.getByLabel('Name').fill(`double/${apartMs}`);
-    await clickTwice('Create', apartMs);
+    await sendOnce('Create', apartMs);
     await press(page, 'Import');
     const buffer = Buffer.from('{"key":"double/imported","value":""}');
     await page.getByLabel('A file').setInputFiles({ name: 'a.jsonl', mimeType: 'text/plain', buffer });
-    await clickTwice('Import', apartMs);
+    await sendOnce('Import', apartMs);
     await press(page, 'Delete folder');
-    await clickTwice('Delete', apartMs);
-    await clickTwice('Undo', apartMs, page);
+    await sendOnce('Delete', apartMs);
+    await sendOnce('Undo', apartMs, page);
   }
 });
 
@@ -119,7 +116,7 @@ test('New key takes never, explains what it refuses, and tells its outcome after
     await page.getByText(text).first().waitFor();
   };
   await create('new/../b', '', 'Browsers cannot open a key');
-  await create('new/a', 'soon', 'Enter never, or a time with its unit');
+  await create('new/a', 'soon', 'Enter a time with its unit');
   assert.equal(await node.count({ prefix: 'new/' }), 0);
   await create('new/a', ' Never', 'new/a');
   await page.getByRole('heading', { name: 'new/a' }).waitFor();

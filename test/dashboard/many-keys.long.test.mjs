@@ -194,6 +194,8 @@ test('Undo says how many came back if the history has only a part', { skip }, as
   const kv = await create('short');
   await fill(kv, 'a/', 10);
   const page = await openKeys(t, 'keyspace=short&prefix=a/');
+  // Compaction would wait five minutes for a list that has more rows.
+  await page.route(/&reverse&/, (route) => route.continue({ url: route.request().url().replace('&limit=1', '') }));
   let changed;
   await atTxn(page, 1, async (route) => {
     changed = await kv.set('a/00005', 'changed');
@@ -246,6 +248,8 @@ test('an export of src/ is imported as copy/', { skip }, async (t) => {
   assert.equal(download.suggestedFilename(), 'default-src.jsonl');
   await download.path();
   await node.set('src/a', 'newer');
+  const questions = [];
+  page.on('dialog', (dialog) => void (questions.push(dialog.message()), dialog.accept()));
   for (const [filter, typed, target] of [
     ['copy/', undefined, 'copy/'],
     ['src/', 'typed/', 'typed/'],
@@ -261,7 +265,61 @@ test('an export of src/ is imported as copy/', { skip }, async (t) => {
     await page.getByText('Imported 2 keys.').waitFor();
     await press(page, 'Dismiss');
     assert.deepEqual([(await node.get(`${target}b/c`)).text(), (await node.get('src/a')).text()], ['old', 'newer']);
+    const question = `Import the keys under other names, and overwrite keys that have them? src/a is written as ${target}a.`;
+    assert.deepEqual(questions.splice(0), [question]);
   }
+  // Only a folder is a target by default.
+  await page.getByRole('searchbox').fill('co');
+  await press(page, 'Import');
+  await chooseFile(page, ['src/a']);
+  await submit(page, 'Import');
+  await page.getByText('Nothing was written').waitFor();
+});
+
+test("an import takes expiries by the node's clock", { skip }, async (t) => {
+  const page = await openKeys(t, 'prefix=clock/');
+  const nowMs = Date.now();
+  await page.clock.setSystemTime(nowMs + 7_200_000);
+  await press(page, 'Import');
+  const buffer = Buffer.from(JSON.stringify({ key: 'clock/a', value: '', expiresAt: new Date(nowMs + 3_600_000) }));
+  await page.getByLabel('A file').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
+  await submit(page, 'Import');
+  await said(page, 'Imported 1 key.');
+  const leftMs = (await fetch(`http://${node.clientAddress}/kv/clock/a`)).headers.get('X-Kvorum-Ttl-Ms');
+  assert.equal(Math.round(leftMs / 600_000), 6);
+});
+
+test('a delete does not follow a program that appends keys, and leaving asks while it can be undone', {
+  skip,
+}, async (t) => {
+  await fill(node, 'log/', 2);
+  const page = await openKeys(t, 'prefix=log/');
+  let next = 2;
+  await page.route('**/txn', (route) => node.set(`log/9${(next += 1)}`, '').then(() => route.fallback()));
+  await deleteFolder(page);
+  await said(page, 'Deleted 2 keys');
+  const asks = () => page.evaluate(() => !dispatchEvent(new Event('beforeunload', { cancelable: true })));
+  assert.deepEqual([await node.count({ prefix: 'log/' }), await asks()], [1, true]);
+  await press(page, 'Dismiss');
+  assert.equal(await asks(), false);
+});
+
+test('a key that changes during its delete comes back with that value, also after a lost answer', {
+  skip,
+}, async (t) => {
+  await node.set('changed/a', 'old');
+  const page = await openKeys(t, 'prefix=changed/');
+  let seen = 0;
+  await page.route('**/txn', async (route) => {
+    seen += 1;
+    if (seen === 1) await node.set('changed/a', 'new');
+    await (seen === 2 ? loseAnswer(route) : route.fallback());
+  });
+  await deleteFolder(page);
+  await said(page, 'has stopped midway. It has deleted 0 keys, perhaps more. The cause:');
+  await press(page, 'Undo');
+  await said(page, 'Brought back 1 key');
+  assert.equal((await node.get('changed/a')).text(), 'new');
 });
 
 test('a user with one grant undoes a delete; the list follows the rights; an import outlasts the node', {

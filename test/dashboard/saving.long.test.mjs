@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requireSoon } from '../lib/until.mjs';
-import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
+import { checkLooks, clickTwice, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -52,17 +52,16 @@ for (const [button, result] of [
 
   test(`a double click on ${button} writes once`, { skip }, async (t) => {
     const page = await openPage(t);
+    await page.clock.install();
     for (const apartMs of [120, 250, 300]) {
       const key = `double-${id}-${apartMs}`;
-      const box = await (await prepare(page, key, button)).boundingBox();
+      const due = await prepare(page, key, button);
       let writes = 0;
       page.on('request', (request) => (writes += Number(isWrite(request))));
       const letGo = await holdWrite(page, key);
       // The second click comes before the answer, or after it.
       if (apartMs > 120) letGo();
-      await page.mouse.click(box.x + 10, box.y + 10);
-      await page.waitForTimeout(apartMs);
-      await page.mouse.click(box.x + 10, box.y + 10);
+      await clickTwice(page, due, apartMs);
       if (result) await valueOf(page).fill('mine, and more');
       letGo();
       await page.getByText(result ? /version [23], 4 B/ : `Deleted ${key}.`).waitFor();
@@ -215,4 +214,18 @@ test('a counter that never rests can be overwritten and deleted anyway', { skip 
   await page.getByText('Deleted counter.').waitFor();
   assert.equal(await stored('counter'), undefined);
   assert.deepEqual(questions, ['Delete counter?', 'Delete counter, whatever its value is by now?']);
+});
+
+test('a counter that never rests can get an expiry, and keeps its value', { skip }, async (t) => {
+  await node.increment('busy');
+  const page = await open(t, { path: '#keys?key=/kv/busy' });
+  await page.route('**/kv/busy?*', async (route) => {
+    if (isWrite(route.request())) await node.increment('busy');
+    await route.continue();
+  });
+  await page.getByRole('combobox', { name: 'Expires' }).selectOption('ttl');
+  await page.locator('.key form input').fill('1h');
+  for (const button of ['Save', 'Save mine', 'Save only the expiry']) await press(page, button);
+  await page.getByText(/expires in (1 h|59|60)/).waitFor();
+  assert.deepEqual([await stored('busy'), await valueOf(page).inputValue()], ['4', '4']);
 });

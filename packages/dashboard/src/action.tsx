@@ -26,7 +26,7 @@ export class Unfinished extends Error {
   readonly undo: Action | undefined;
 
   constructor(done: string, cause: unknown, undo?: Action) {
-    super(`${done}${mayHaveHappened(cause) ? ', perhaps more' : ''}. Then it stopped: ${messageOf(cause)}`, { cause });
+    super(`${done}${mayHaveHappened(cause) ? ', perhaps more' : ''}. The cause: ${messageOf(cause)}`, { cause });
     this.undo = undo;
   }
 }
@@ -63,10 +63,12 @@ export async function act({ title, question, run }: Action, showProblem?: (text:
   } catch (error) {
     const kind = mayHaveHappened(error) ? 'unknown' : 'refused';
     const cause = messageOf(error).replace(/\.?$/, '.');
-    const unknown = `It is not known whether “${title}” has worked: ${cause} Check that before you try again.`;
-    const undo = error instanceof Unfinished ? error.undo : undefined;
-    if (undo !== undefined || !showProblem?.(kind === 'unknown' ? unknown : cause))
-      show(title, { kind, undo, text: kind === 'unknown' ? unknown : `“${title}” failed: ${cause}` });
+    const unfinished = error instanceof Unfinished ? error : undefined;
+    const isUnsure = kind === 'unknown' && unfinished === undefined;
+    const unsure = `It is not known whether “${title}” has worked: ${cause} Check that before you try again.`;
+    const failed = `“${title}” ${unfinished ? 'has stopped midway.' : 'failed:'} ${cause}`;
+    if (unfinished?.undo !== undefined || !showProblem?.(isUnsure ? unsure : cause))
+      show(title, { kind, undo: unfinished?.undo, text: isUnsure ? unsure : failed });
   }
   running.delete(title);
   ended += 1;
@@ -85,6 +87,10 @@ export function pauseClicks(): void {
 
 export function hasRunningActions(): boolean {
   return running.size > 0;
+}
+
+export function hasUndo(): boolean {
+  return [...outcomes.values()].some(({ undo }) => undo !== undefined);
 }
 
 /** Whether leaving the page would lose an outcome that the user needs. */

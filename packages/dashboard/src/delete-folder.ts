@@ -2,18 +2,27 @@
  * Deletes a folder in steps, and brings it back from the history.
  *
  * A step deletes its keys only if they are as it has listed them, so the position of that list has the deleted values.
- * A key that has changed meanwhile is deleted alone, and has its value at the revision before that.
+ * A key that has changed meanwhile is deleted alone without that condition, and has its value at the revision before.
  */
 import { copyPasses, copyPassOf } from '@kvorum/protocol/internal/recipe-keys.js';
 import { type Action, type Done, Unfinished } from './action.js';
 import { count, counted } from './format.js';
 import { baseOf, binaryOf, percent, rangeQuery, type Row, showKey } from './key.js';
-import { exportedOf, KEYS_PER_STEP, skippedIn, stepsOf, type Tally, togetherOrAlone, writeKeys } from './many-keys.js';
-import { boundsOf, type KeyPlace, rangeQueryOf } from './place.js';
-import { mayHaveHappened, request, RequestError, requestJson, rowsOf, send } from './request.js';
+import {
+  exportedOf,
+  KEYS_PER_STEP,
+  readAheadMs,
+  skippedIn,
+  stepsOf,
+  type Tally,
+  togetherOrAlone,
+  writeKeys,
+} from './many-keys.js';
+import { boundsOf, type KeyPlace } from './place.js';
+import { mayHaveHappened, request, RequestError, requestRows, rowsOf, send } from './request.js';
 
 /** Keys that were deleted, or may have been, and the query of a list that has their last values. */
-type Part = { readonly query: string; readonly keys: Set<string> };
+type Part = { query: string; readonly keys: Set<string> };
 
 type OnCount = (deleted: number) => void;
 
@@ -23,35 +32,45 @@ export async function deleteFolder(place: KeyPlace, signal: AbortSignal, onCount
   const base = baseOf(place.keyspace);
   const parts: Part[] = [];
   let deleted = 0;
-  const remove = async (rows: readonly Row[], { keys }: Part): Promise<boolean> => {
+  const commit = async (rows: readonly Row[], { keys }: Part, isForced: boolean) => {
     const names = rows.map(binaryOf);
     const unchanged = rows.map((row) => ({ keyBase64: btoa(binaryOf(row)), modRevision: row.modRevision }));
-    const deletes = names.map((name) => ({ deleteBase64: btoa(name) }));
     // oxlint-disable-next-line unicorn/no-thenable -- the HTTP API has this name, and the object is never awaited
-    const txn = { if: unchanged, then: deletes, else: rows.length === 1 ? deletes : [] };
+    const txn = { if: isForced ? [] : unchanged, then: names.map((name) => ({ deleteBase64: btoa(name) })) };
     const response = await send('POST', `${base}/txn`, txn).catch((error: unknown) => {
       if (mayHaveHappened(error)) for (const name of names) keys.add(name);
       throw error;
     });
-    const { succeeded, revision, results } = await response.json();
-    if (results[0]?.deleted !== 1) return succeeded;
-    for (const name of names) {
-      if (succeeded) keys.add(name);
-      else parts.push({ query: `${rangeQuery(name, `${name}\0`)}&revision=${revision - 1}`, keys: new Set([name]) });
-    }
-    onCount((deleted += names.length));
-    return succeeded;
+    const { results, revision } = await response.json();
+    const isDeleted = results[0]?.deleted === 1;
+    for (const name of isDeleted ? names : []) keys.add(name);
+    if (isDeleted) onCount((deleted += names.length));
+    return { isDeleted, revision: Number(revision) };
+  };
+  const remove = async (rows: readonly Row[], part: Part): Promise<boolean> => {
+    const { isDeleted, revision } = await commit(rows, part, false);
+    const [name, second] = rows.map(binaryOf);
+    if (isDeleted || name === undefined || second !== undefined) return isDeleted;
+    const at = (when: number): string => `${rangeQuery(name, `${name}\0`)}&revision=${when}`;
+    // If the next answer is lost, this is the newest version that is known.
+    const own = { query: at(revision), keys: new Set<string>() };
+    parts.push(own);
+    own.query = at((await commit(rows, own, true)).revision - 1);
+    return true;
   };
   const undo = (): Action | undefined => (parts.some(({ keys }) => keys.size > 0) ? undoOf(place, parts) : undefined);
-  const some = (): string => `${counted(deleted, 'key')} of ${folderOf(place)}`;
+  const some = (): string => `${counted(deleted, 'key')} of ${showFolder(place)}`;
   try {
+    // Without this end, the delete would follow a program that appends keys.
+    const [last = ''] = (await requestRows(`${base}/kv/?keys&reverse&limit=1&prefix=${percent(start)}`)).map(binaryOf);
     // The node logs a large delete by its first list.
     for (let range = `prefix=${percent(start)}&forDelete`; ; ) {
       // The sizes keep each list of Undo short.
       const response = await request(`${base}/kv/?preview&limit=${KEYS_PER_STEP}&${range}`);
       const cursor = response.headers.get('X-Kvorum-Cursor');
       const position = cursor === null ? `revision=${response.headers.get('X-Kvorum-Revision')}` : `cursor=${cursor}`;
-      const steps = stepsOf(await rowsOf(response), (row) => 3 * binaryOf(row).length + (row.size ?? 0));
+      const listed = (await rowsOf(response)).filter((row) => binaryOf(row) <= last);
+      const steps = stepsOf(listed, (row) => 3 * binaryOf(row).length + (row.size ?? 0));
       if (steps.length === 0) return { text: `Deleted ${some()}.`, undo: undo() };
       for (const step of steps) {
         if (signal.aborted) return { text: `Stopped after deleting ${some()}.`, undo: undo() };
@@ -68,33 +87,25 @@ export async function deleteFolder(place: KeyPlace, signal: AbortSignal, onCount
   }
 }
 
-export function folderOf({ keyspace, prefix }: Pick<KeyPlace, 'keyspace' | 'prefix'>): string {
+export function showFolder({ keyspace, prefix }: Pick<KeyPlace, 'keyspace' | 'prefix'>): string {
   return prefix === '' ? keyspace : `${showKey({ key: prefix })} in ${keyspace}`;
-}
-
-type Outlook = { readonly keepMs?: number; readonly risk?: 'cache' | 'full' };
-
-/** `now` is by the node's clock. */
-export function readPosition(place: KeyPlace): Promise<{ now: string; history?: Outlook }> {
-  return requestJson(`${baseOf(place.keyspace)}/position?${rangeQueryOf(place)}`);
 }
 
 /** A key that is dealt with leaves its part, so a second run continues one that has failed. */
 function undoOf(place: KeyPlace, parts: readonly Part[]): Action {
   const tally: Tally = { written: 0, existing: 0, ended: 0 };
-  const back = (): string => `Brought back ${counted(tally.written, 'key')} of ${folderOf(place)}`;
+  const back = (): string => `Brought back ${counted(tally.written, 'key')} of ${showFolder(place)}`;
   const restore = async ({ query, keys }: Part, pass: string, aheadMs: number): Promise<void> => {
     const lines = (await (await request(`${baseOf(place.keyspace)}/kv/?lifetimes&${query}`)).text()).split('\n');
     const rows = lines
       .flatMap((line) => exportedOf(line) ?? [])
-      .filter(({ key, value }) => keys.has(key) && copyPassOf(key, value) === pass)
-      .map((row) => ({ ...row, expiresAtMs: row.expiresAtMs + aheadMs }));
+      .filter(({ key, value }) => keys.has(key) && copyPassOf(key, value) === pass);
     const onDone = (outcome: keyof Tally, key: string): void => void (tally[outcome] += Number(keys.delete(key)));
-    await writeKeys(place.keyspace, rows, { keepsExisting: true, onDone });
+    await writeKeys(place.keyspace, rows, { aheadMs, keepsExisting: true, onDone });
   };
   const run = async (): Promise<Done> => {
     try {
-      const aheadMs = await readPosition(place).then(({ now }) => Date.now() - Date.parse(now));
+      const aheadMs = await readAheadMs(place);
       for (const pass of copyPasses)
         for (const part of parts.filter(({ keys }) => keys.size > 0))
           await restore(part, pass, aheadMs).catch((error: unknown) => {
@@ -109,5 +120,5 @@ function undoOf(place: KeyPlace, parts: readonly Part[]): Action {
     if (lost > 0) throw new Error(`${text} The history no longer has the other ${count(lost)}. Use a backup for them.`);
     return { text };
   };
-  return { title: `Undo the delete of ${folderOf(place)}`, run };
+  return { title: `Undo the delete of ${showFolder(place)}`, run };
 }

@@ -11,7 +11,7 @@ import {
   lifetimeProblemOf,
   queryOf,
 } from './lifetime.js';
-import { mayHaveHappened, request, RequestError, requestJson } from './request.js';
+import { mayHaveHappened, request, RequestError, requestJson, send } from './request.js';
 import { usePolled } from './section.js';
 
 const POLL_MS = 1_000;
@@ -66,7 +66,8 @@ function bytesOfEdit({ draft, stored }: Edit): Uint8Array<ArrayBuffer> {
 
 /** Writes only over the version that was edited, or over any if `isForced`. Undefined after a conflict. */
 async function store(path: string, edit: Edit, isForced: boolean): Promise<StoredKey | undefined> {
-  const { stored, lifetime } = edit;
+  const { stored, draft, lifetime } = edit;
+  if (isForced && draft === undefined && lifetime !== undefined) return storeExpiry(path, stored, lifetime);
   const exact = stored.modRevision === 0 ? { 'If-None-Match': '*' } : { 'If-Match': `"${stored.modRevision}"` };
   // Only a key that exists has an expiry to keep.
   const keepsExpiry = lifetime === undefined && (hasExpiry(stored) || !isForced);
@@ -88,6 +89,15 @@ async function store(path: string, edit: Edit, isForced: boolean): Promise<Store
     if (kept && mayHaveHappened(error)) keep(path, { ...kept, unanswered: [...(kept.unanswered ?? []), edit] });
     throw error;
   }
+}
+
+/** Leaves the value as it is by now. The result keeps the old revision, because that value is not known yet. */
+async function storeExpiry(path: string, stored: StoredKey, { kind, text }: Lifetime): Promise<StoredKey | undefined> {
+  if (kind === 'lease')
+    throw new Error('A lease needs a write of the value, which keeps changing. Type the value, too.');
+  const expire = kind === 'never' ? kind : encodeURIComponent(text.trim().replace(/^never$/i, 'never'));
+  const { existed } = await (await send('POST', `${path}?expire=${expire}`)).json();
+  return existed ? { ...stored, isUnread: true } : undefined;
 }
 
 /** Returns 0 if the lease no longer exists, and undefined if it is another user's. */
@@ -143,6 +153,7 @@ function onSaved(path: string, sent: Edit, stored: StoredKey): void {
 
 /** The save without an answer that has written `now`, if there is one. */
 function ownSaveOf(edit: Edit | undefined, now: StoredKey): Edit | undefined {
+  // `indexedDB.cmp` is the browser's only comparison of bytes.
   return edit?.unanswered?.findLast(
     (sent) => now.version === sent.stored.version + 1 && indexedDB.cmp(bytesOfEdit(sent), now.bytes) === 0,
   );

@@ -3,15 +3,16 @@ import { CUT_EXPORT } from '@kvorum/protocol/internal/export-marks.js';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Done, Unfinished } from './action.js';
-import { deleteFolder, folderOf, readPosition } from './delete-folder.js';
+import { deleteFolder, showFolder } from './delete-folder.js';
 import { useDialog } from './dialog.js';
 import { Field, Form, type Values } from './form.js';
 import { count, counted, duration } from './format.js';
 import { baseOf, binaryOf, bytesOf, keyPath, showKey } from './key.js';
-import { readFile, skippedIn, sourceOf, type Tally, writeKeys } from './many-keys.js';
-import { grantsFor, may, useMe } from './me.js';
-import { boundsOf, copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
-import { RequestError, sendTxn } from './request.js';
+import { lifetimeProblemOf } from './lifetime.js';
+import { readAheadMs, readFile, readPosition, skippedIn, sourceOf, type Tally, writeKeys } from './many-keys.js';
+import { grantsFor, may, mayUse, useMe } from './me.js';
+import { boundsOf, copyQueryOf, type KeyPlace, keysOf, rangeQueryOf } from './place.js';
+import { sendTxn } from './request.js';
 import { usePolled } from './section.js';
 
 /** A person needs about this long to notice a mistake. */
@@ -104,8 +105,8 @@ function NewKey({ place, go, signal }: Open): JSX.Element {
     // A form sends line breaks as CRLF.
     const operation = { set: key, value: value.replaceAll('\r\n', '\n'), ttl };
     const isNew = await sendTxn(place.keyspace, [{ key, version: 0 }], [operation]).catch((cause: unknown) => {
-      const isTtl = cause instanceof RequestError && cause.field?.endsWith('.ttl');
-      throw isTtl ? new Error('Enter never, or a time with its unit, such as 30s, 10m, 12h or 7d.', { cause }) : cause;
+      const problem = lifetimeProblemOf(cause);
+      throw problem === undefined ? cause : new Error(problem);
     });
     if (!isNew) throw new Error('This key exists already. Choose another name.');
     if (signal.aborted) return `Created ${showKey({ key })} in ${place.keyspace}.`;
@@ -129,6 +130,7 @@ function NewKey({ place, go, signal }: Open): JSX.Element {
 }
 
 function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
+  const me = useMe();
   const input = useRef<HTMLInputElement>(null);
   const [{ first, suggested }, setFound] = useState({ first: '', suggested: prefix });
   const [{ source = suggested, target = prefix }, onInput] = useTyped();
@@ -147,13 +149,17 @@ function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
     const odd = rows.find(({ key }) => moved(key) === '')?.key;
     if (odd) throw new Error(`Nothing was written: “Prefix in the file” does not fit the key ${showBinary(odd)}.`);
     const renamed = rows.map((row) => ({ ...row, key: moved(row.key) }));
+    // A user who may only write cannot ask for the node's time.
+    const aheadMs = mayUse(me, 'read', keyspace, target)
+      ? await readAheadMs({ ...keysOf(keyspace), prefix: target })
+      : 0;
     const tally: Tally = { written: 0, existing: 0, ended: 0 };
     const part = (): string => `${count(tally.written)} of ${counted(rows.length, 'key')}`;
     const onDone = (outcome: keyof Tally): void => {
       tally[outcome] += 1;
       setProgress(`${part()} written so far.`);
     };
-    await writeKeys(keyspace, renamed, { signal, onDone })
+    await writeKeys(keyspace, renamed, { aheadMs, signal, onDone })
       .catch((error: unknown) => Promise.reject(new Unfinished(`It has written ${part()}`, error)))
       .finally(() => setProgress(undefined));
     if (!signal.aborted) closeDialog();
@@ -161,18 +167,28 @@ function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
     const text = isWhole ? `Imported ${counted(tally.written, 'key')}.` : `The import has stopped after ${part()}.`;
     return { text: `${text}${skippedIn(tally)}${isCut ? ` But ${CUT_EXPORT}.` : ''}` };
   };
+  const example = moved(first) && `${showBinary(first)} is written as ${showBinary(moved(first))}`;
+  const question = (): string | undefined =>
+    example && from !== to
+      ? `Import the keys under other names, and overwrite keys that have them? ${example}.`
+      : undefined;
   return (
     <>
       <h2 id="dialog-title">Import keys into {keyspace}</h2>
       <p role="status">{progress ?? 'The keys keep their expiry, and overwrite existing ones.'}</p>
-      <Form action="Import" title={`Import into ${folderOf({ keyspace, prefix: target })}`} run={run}>
+      <Form
+        action="Import"
+        title={`Import into ${showFolder({ keyspace, prefix: target })}`}
+        question={question}
+        run={run}
+      >
         <label>
           A file from Export or kvorum export
           <input ref={input} type="file" required onChange={() => void look()} />
         </label>
         <Field label="Prefix in the file" name="source" defaultValue={suggested} onInput={onInput} />
         <Field label="Target prefix, which replaces it" name="target" defaultValue={prefix} onInput={onInput} />
-        {moved(first) && <p>{`${showBinary(first)} is written as ${showBinary(moved(first))}`}</p>}
+        {example && <p>{example}</p>}
         {cancel}
       </Form>
     </>
@@ -205,7 +221,7 @@ function DeleteFolder({ place, total, signal }: Open): JSX.Element {
       <p class={warning ? 'conflict' : 'quiet'} role="status">
         {warning || (position ? 'Undo can bring them back, except those with a lease.' : 'Checking the history …')}
       </p>
-      <Form action="Delete" title={`Delete ${folderOf(place)}`} run={run} isDestructive>
+      <Form action="Delete" title={`Delete ${showFolder(place)}`} run={run} isDestructive>
         {cancel}
       </Form>
     </>

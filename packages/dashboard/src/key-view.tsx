@@ -182,6 +182,7 @@ function Conflict({ edited, before, isRepeated }: ConflictProps): JSX.Element {
     const [theirs, mine] = [textOf(stored.bytes), textOfValue(draft ?? stored.bytes)];
     return isGone || theirs === undefined || mine === undefined || theirs === mine ? [] : diffLines(theirs, mine);
   }, [stored, draft]);
+  const forced = draft === undefined ? 'Save only the expiry' : 'Save over any version';
   const gone = hasExpiry(before) ? 'This key has expired, or was deleted.' : 'Somebody else has deleted this key.';
   return (
     <div ref={element} class="conflict" role="alert">
@@ -204,7 +205,7 @@ function Conflict({ edited, before, isRepeated }: ConflictProps): JSX.Element {
         </p>
       )}
       <div class="buttons">
-        <ActionButton {...edited.save}>{isRepeated ? 'Save over any version' : 'Save mine'}</ActionButton>
+        <ActionButton {...edited.save}>{isRepeated ? forced : 'Save mine'}</ActionButton>
         <ActionButton title="Take theirs" run={async () => edited.discard()}>
           Take theirs
         </ActionButton>

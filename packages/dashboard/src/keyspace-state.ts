@@ -41,6 +41,7 @@ export function stateOfShard(shard: ShardInfo, { quota }: KeyspaceInfo): State {
   const leaving = replicas.filter((nodeId) => !planned.includes(nodeId));
   if (leaving.length > 0) return { level: 'moving', text: `leaving ${named('node', leaving)}` };
   const fullness = fullnessOf({ quota, shards: [shard] });
+  if (fullness === 'full') return { level: 'down', text: fullness };
   if (split === undefined) return { level: fullness ? 'degraded' : 'ok', text: fullness ?? 'ok' };
   if (split.state === 'blocked') return { level: 'degraded', text: `cannot split: ${split.reason}` };
   return { level: 'moving', text: split.state === 'running' ? 'splitting' : 'waits to split' };

@@ -52,7 +52,9 @@ export function lifetimeProblemOf(error: unknown): string | undefined {
   // In a transaction, the field is `then[0].ttl`.
   const field = error.field?.split('.').at(-1);
   if (field === 'lease') return 'Enter a lease ID: a whole number.';
-  return field === 'ttl' ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d, or never.' : undefined;
+  return field === 'ttl' || field === 'expire'
+    ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d, or never.'
+    : undefined;
 }
 
 /** Such as `expires in 5 s`. It counts down. */

@@ -1,7 +1,7 @@
 /** The dashboard's entry point. The URL fragment selects the page. */
 import { type JSX, render } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
-import { ActionButton, hasOpenOutcomes, hasRunningActions, Outcomes, useActions } from './action.js';
+import { ActionButton, hasOpenOutcomes, hasRunningActions, hasUndo, Outcomes, useActions } from './action.js';
 import { RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { type Cluster, followCluster, type LiveState } from './cluster.js';
@@ -259,7 +259,7 @@ function Elsewhere({ page, current, cluster }: ElsewhereProps): JSX.Element | nu
 }
 
 function hasUnfinishedWork(): boolean {
-  return hasDrafts() || hasRunningActions();
+  return hasDrafts() || hasRunningActions() || hasUndo();
 }
 
 addEventListener('beforeunload', (event) => {

@@ -3,7 +3,8 @@ import { exportsOpenedBy } from '@kvorum/protocol/internal/export-marks.js';
 import { copyPasses, copyPassOf, recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import { count } from './format.js';
 import { baseOf, binaryOf, bytesOf, percent, textOf } from './key.js';
-import { mayHaveHappened, request, RequestError, sendTxn } from './request.js';
+import { type KeyPlace, rangeQueryOf } from './place.js';
+import { mayHaveHappened, request, RequestError, requestJson, sendTxn } from './request.js';
 
 /** Within the limits of a transaction. */
 export const KEYS_PER_STEP = 128;
@@ -52,12 +53,14 @@ export async function readFile(file: File): Promise<{ rows: readonly Exported[];
   return { rows: [...rows.values()], isCut: unended > 0 };
 }
 
-/** The prefix that `target` should replace: itself if all keys have it, otherwise the folder that they share. */
+/** The prefix that `target` should replace: itself if all keys have it or it is no folder, otherwise the folder that they share. */
 export function sourceOf(rows: readonly Exported[], target: string): string {
   let folder = rows[0]?.key.replace(/[^/]+$/, '') ?? '';
   for (const { key } of rows) while (!key.startsWith(folder)) folder = folder.replace(/[^/]*\/$/, '');
   const prefix = binaryOf({ key: target });
-  return rows.every(({ key }) => key.startsWith(prefix)) ? target : textOf(bytesOf(folder)) || target;
+  return !target.endsWith('/') || rows.every(({ key }) => key.startsWith(prefix))
+    ? target
+    : textOf(bytesOf(folder)) || target;
 }
 
 /** How many keys were written, were left because they exist, and had expired or had a lease. */
@@ -68,7 +71,21 @@ export function skippedIn({ existing, ended }: Tally): string {
   return inUse + (ended > 0 ? ` Skipped ${count(ended)} that had expired or had a lease.` : '');
 }
 
+type Outlook = { readonly keepMs?: number; readonly risk?: 'cache' | 'full' };
+
+/** `now` is by the node's clock. */
+export function readPosition(place: KeyPlace): Promise<{ now: string; history?: Outlook }> {
+  return requestJson(`${baseOf(place.keyspace)}/position?${rangeQueryOf(place)}`);
+}
+
+export async function readAheadMs(place: KeyPlace): Promise<number> {
+  const { now } = await readPosition(place);
+  return Date.now() - Date.parse(now);
+}
+
 interface Writing {
+  /** How far the browser's clock is ahead of the node's, by which keys expire. */
+  readonly aheadMs: number;
   readonly signal?: AbortSignal;
   readonly keepsExisting?: boolean;
   readonly onDone: (outcome: keyof Tally, key: string) => void;
@@ -85,7 +102,9 @@ export async function writeKeys(keyspace: string, rows: readonly Exported[], wri
     return isWritten;
   };
   for (const pass of copyPasses) {
-    const own = rows.filter(({ key, value }) => copyPassOf(key, value) === pass);
+    const own = rows
+      .filter(({ key, value }) => copyPassOf(key, value) === pass)
+      .map((row) => ({ ...row, expiresAtMs: row.expiresAtMs + writing.aheadMs }));
     for (const step of stepsOf(own, ({ key, value }) => 2 * key.length + value.length)) {
       if (writing.signal?.aborted) return;
       const nowMs = Date.now();

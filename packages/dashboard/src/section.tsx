@@ -5,6 +5,7 @@ import { useActions } from './action.js';
 import { useMe } from './me.js';
 import type { Listed } from './recipes.js';
 import { messageOf } from './request.js';
+import { sleep } from './stream.js';
 
 export const POLL_MS = 2_000;
 /** The pause after a slow read is this many times as long as the read, so that a page cannot keep a node busy. */
@@ -74,7 +75,7 @@ export function usePolled<T>(
     const poll = async (): Promise<void> => {
       while (!signal.aborted) {
         const pauseMs = document.hidden ? POLL_MS : await readOnce();
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        await sleep(pauseMs);
       }
     };
     void poll();

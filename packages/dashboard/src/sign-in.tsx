@@ -1,7 +1,7 @@
 /** Signing in and out. The node keeps the token in a cookie, which scripts cannot read. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { dropOutcomes } from './action.js';
+import { dropOutcomes, hasUndo } from './action.js';
 import { dropDrafts, hasDrafts } from './edited-key.js';
 import { Field, Form, type Values } from './form.js';
 import { type Me, nobody } from './me.js';
@@ -63,12 +63,14 @@ export function useSession(): Session {
   };
   const signOut = async (): Promise<void> => {
     if (hasDrafts() && !confirm('Sign out, and discard your unsaved changes?')) return;
+    if (hasUndo() && !confirm('Sign out? You cannot undo your delete afterwards.')) return;
     await send('POST', '/auth/sign-out', {}).catch((error: unknown) => {
       // With this code, the node has deleted the cookie, but could not end the sign-in.
       if (!(error instanceof RequestError) || error.code !== 'UNAVAILABLE') throw error;
       alert(`Signing out is not complete: ${error.message}`);
     });
     dropDrafts();
+    dropOutcomes();
     // A new page has nothing of this user in its memory or its address. The action must end first, or the browser asks.
     setTimeout(() => location.replace(location.pathname));
   };

@@ -258,7 +258,7 @@ export class RunningNodeInfo implements NodeInfo {
     return rights.local().isEnabled ? `DIR_OF_NODE_${data.nodeId}` : resolve(options.dataDir);
   }
 
-  #replicaReports(): Pick<NodeStats, 'replicas' | 'systemReplica' | 'isOpening'> {
+  #replicaReports(): Pick<NodeStats, 'replicas' | 'systemReplica' | 'hasUnopened'> {
     const { loop, options } = this.#deps;
     // With a corrupt shard 0 or 1, the node is about to give up all its replicas.
     const isStopping = loop.isStopping || this.#corruptionWarnings().length > 0;
@@ -266,7 +266,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...replicaReport(replica, options, isStopping),
       memoryBytes: this.#deps.budget.bytesOf(replica.machine),
     }));
-    return { systemReplica, replicas, isOpening: this.#deps.replicas.waitingCopies === 'opening' || undefined };
+    return { systemReplica, replicas, hasUnopened: this.#deps.replicas.waitingCopies === 'opening' || undefined };
   }
 
   /** By shard: the system's, that of `default`, then the placed ones. */

@@ -117,6 +117,8 @@ function situationOf(
   const answered = [...answers.values()].flatMap((answer) => ('stats' in answer ? [answer.stats] : []));
   const leader = answered.find(({ role }) => role === 'leader');
   const linked = new Set(answered.flatMap(({ links = [] }) => connectedIn(links)));
+  // Without it, a node that has restarted opens no replica, however long one waits.
+  const hasRegistry = votes.every((each) => each.shard !== SYSTEM_SHARD || hasMajority(each));
   const nodes = view.members.map((member) => {
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
@@ -130,7 +132,7 @@ function situationOf(
       health: healthOf(member, answer, leader),
       isDiskSlow: isDiskSlow(answer),
       absence,
-      isStarting: absence === 'starting' || stats?.isOpening === true,
+      isStarting: absence === 'starting' || (hasRegistry && stats?.hasUnopened === true),
       isNeeded: needed.has(member.nodeId),
       isOnlyConnected: answer !== undefined && 'error' in answer && answer.isConnected === true,
       mayRun:

@@ -36,7 +36,7 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   const answers = new Map(
     up.map((nodeId): [number, NodeAnswer] => [
       nodeId,
-      { stats: { ...stats, nodeId, appliedIndex: 1, lastIndex: 1, isOpening: opening.includes(nodeId) } },
+      { stats: { ...stats, nodeId, appliedIndex: 1, lastIndex: 1, hasUnopened: opening.includes(nodeId) } },
     ]),
   );
   const { absence } = situation;

@@ -14,13 +14,16 @@ test('health advises no recovery at any moment of the start of a node that a sha
   await world.pass(2_000);
   world.machine(4).start();
   let hasAnswered = false;
+  const advice = new Set<string | undefined>();
   for (let isDown = true; isDown; await world.pass(1)) {
     const { nodes, problems } = await world.drive(cluster.health());
     const stopped = problems.find(({ code }) => code === 'KEYSPACE_DOWN');
     hasAnswered ||= nodes.every(({ error }) => error === undefined || error === 'it is starting');
-    if (hasAnswered && stopped !== undefined) assert.match(stopped.message, /Wait for node 4 \S+ to start$/);
+    if (hasAnswered && stopped !== undefined)
+      advice.add(/Wait for node 4(?= \S+ to start$)/.exec(stopped.message)?.[0]);
     isDown = stopped !== undefined;
   }
+  assert.deepEqual([...advice], ['Wait for node 4']);
 });
 
 test('health advises starting that node, which brings its keys back and completes the removal', async (t) => {

@@ -328,7 +328,7 @@ const stats = {
   /** Possible improvements that only the node itself can know. */
   suggestions: optional(list(text, 'skip')),
   /** It has replicas on its disk that it has yet to open. */
-  isOpening: optional(boolean),
+  hasUnopened: optional(boolean),
   /** Undefined without `withReplicas`. */
   replicas: orElse(list(object(replica)), undefined),
   /** The same for the system shard, which 0.6.0 would refuse in that list. */

@@ -153,8 +153,9 @@ interface Branch {
 
 function countTxn(sender: Sender, keyspace: string, { txn }: { txn: Transaction }, running: Promise<Branch>): void {
   const count = branchCounter(sender, keyspace, txn);
-  const refused = (): Branch => ({ succeeded: true, results: txn.success.map(() => ({ kind: 'refused' })) });
-  running.then(count, (error: unknown) => count(lacksRoom(error) ? refused() : undefined));
+  running.then(count, (error: unknown) =>
+    count(lacksRoom(error) ? { succeeded: true, results: txn.success.map(() => ({ kind: 'refused' })) } : undefined),
+  );
 }
 
 /**
