@@ -49,10 +49,13 @@ export async function writeBase(root, names = PROGRAMS) {
     .split('\n');
   await mustRun('cp', ['-L', ...programs, join(root, 'usr/bin')]);
   const needed = await mustRun('ldd', [node, ...programs]);
-  const libraries = new Set([...needed.matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path));
-  for (const path of libraries) {
-    mkdirSync(join(root, dirname(path)), { recursive: true });
-    await mustRun('cp', ['-L', path, join(root, path)]);
+  // The image has no ld.so.cache, so it would not find a library in a folder such as that of a newer GCC.
+  const searched = dirname(/=> (\S+\/libc\.so\S*)/.exec(needed)[1]);
+  const libraries = new Map([...needed.matchAll(/(=> )?(\/\S+) \(0x/g)].map(([, byName, path]) => [path, byName]));
+  for (const [path, byName] of libraries) {
+    const folder = join(root, byName === undefined ? dirname(path) : searched);
+    mkdirSync(folder, { recursive: true });
+    await mustRun('cp', ['-L', path, folder]);
   }
 }
 
