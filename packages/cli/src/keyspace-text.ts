@@ -3,6 +3,7 @@ import {
   cacheText,
   counted,
   fullnessOf,
+  fullnessText,
   listed,
   movesText,
   quotaText,
@@ -43,9 +44,9 @@ export function stateOf(keyspace: SeenKeyspace): string {
   const stopped = shards.filter(({ hasMajority }) => !hasMajority).length;
   if (stopped > 0) return stopped === shards.length ? 'down' : 'partly down';
   const fullness = fullnessOf(keyspace);
-  if (fullness === 'full') return fullness;
-  if (shards.some(isHurt) || shortage(keyspace).length > 0) return 'degraded';
-  if (fullness !== undefined) return fullness;
+  if (shards.some(isHurt) || shortage(keyspace).length > 0)
+    return fullness === 'full' ? `${fullnessText(keyspace)}, degraded` : 'degraded';
+  if (fullness !== undefined) return fullnessText(keyspace);
   if (shards.some(({ split }) => split !== undefined)) return 'splitting';
   return movesLeft > 0 ? 'moving' : 'ok';
 }
@@ -78,12 +79,14 @@ export function createdLines(
   ];
 }
 
-export function alteredLines(keyspace: SeenKeyspace, isQuotaRemoved: boolean): readonly string[] {
+type Altered = { readonly maxBytes?: number; readonly replicas?: unknown };
+
+export function alteredLines(keyspace: SeenKeyspace, { maxBytes, replicas }: Altered): readonly string[] {
   const { name, wantedReplicas } = keyspace;
   return [
-    `keyspace ${name} is ${name === 'default' ? 'on every node' : `set to ${counted(wantedReplicas, 'replica')}`}`,
+    `keyspace ${name} ${replicas ? `is set to ${counted(wantedReplicas, 'replica')}` : 'has the new settings'}`,
     ...splitSize(keyspace),
-    ...(isQuotaRemoved ? ['It has no quota.'] : quotaText(keyspace, showBytes)),
+    ...(maxBytes === 0 ? ['It has no quota.'] : quotaText(keyspace, showBytes)),
     ...shortage(keyspace),
     ...moves(keyspace),
   ];

@@ -44,7 +44,7 @@ test('a keyspace gets a quota, becomes a cache, and loses its quota', async (t) 
     ],
     [
       'keyspace alter q --when-full evict',
-      `keyspace q is set to 1 replica\n${use} evicts the keys whose ttl ends soonest.`,
+      `keyspace q has the new settings\n${use} evicts the keys whose ttl ends soonest.`,
     ],
     [`put b ${VALUE} --keyspace q`, 'ok, revision 3'],
     [`put c ${VALUE} --ttl 1h --keyspace q`, `${noRoom}, and it evicts only keys with a ttl. ${advice}`],
@@ -75,7 +75,7 @@ test('a keyspace gets a quota, becomes a cache, and loses its quota', async (t) 
     const response = await fetch(`http://${address}${path}`, { method });
     assert.equal(response.status, status, await response.text());
   }
-  assert.equal(await kvorum('keyspace alter q --max-bytes none'), 'keyspace q is set to 1 replica\nIt has no quota.');
+  assert.equal(await kvorum('keyspace alter q --max-bytes none'), 'keyspace q has the new settings\nIt has no quota.');
 });
 
 test('the quota of default shows like any other, and the advice of health works', async (t) => {
@@ -87,7 +87,7 @@ test('the quota of default shows like any other, and the advice of health works'
   assert.equal(await maxBytes(), '0');
   assert.equal(
     await kvorum('keyspace alter default --max-bytes 1KiB'),
-    'keyspace default is on every node\nIt uses 0 bytes of 1.0 KiB (0 %). When full, it refuses writes.',
+    'keyspace default has the new settings\nIt uses 0 bytes of 1.0 KiB (0 %). When full, it refuses writes.',
   );
   assert.equal(await maxBytes(), '1024');
   assert.match(await kvorum(`put a ${VALUE}`), /^ok/);

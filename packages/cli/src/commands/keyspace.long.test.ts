@@ -80,7 +80,7 @@ test('alter stores how a keyspace splits, and a pause holds the splits back', as
   await kvorum('keyspace create plain --replicas 1');
   await kvorum('keyspace create s --shards 2 --replicas 1 --split-at 4GiB');
   await kvorum('rebalance --pause');
-  const set = 'keyspace s is set to 1 replica';
+  const set = 'keyspace s has the new settings';
   const off = `${set}\nIts shards do not split by size (--split-at off).`;
   const waits = `${off}
 After 6 splits it will have 8 shards. To see the progress: kvorum rebalance

@@ -134,7 +134,7 @@ function alterCommand(terminal: Terminal): Command {
       if (Object.values(settingsOf(flags)).every((value) => value === undefined))
         throw usageError('name a setting to change: --replicas, --shards, --split-at, --max-bytes or --when-full');
       const answer = await askKeyspace(terminal, flags, 'POST', name, settingsOf(flags));
-      print(terminal, flags, answer, (keyspace) => alteredLines(keyspace, flags.maxBytes === 0));
+      print(terminal, flags, answer, (keyspace) => alteredLines(keyspace, flags));
     });
 }
 

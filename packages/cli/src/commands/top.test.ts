@@ -27,7 +27,16 @@ test('top prints load and events once to a file, and live to a terminal', async 
   const line = (after: number, fields: Record<string, string>) =>
     ({ atMs: atMs + after, level: 'info', message: 'disk changed', fields }) as const;
   const lines = [line(0, { shard: '0' }), line(1_000, { shard: '1', role: 'a\nb' }), line(2_000, {})];
-  api.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
+  api.cluster.histories = [
+    { nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined },
+    {
+      nodeId: 2,
+      startedMs: 1,
+      samples: [{ ...sample, requestsPerS: 0, requestP99Ms: 0 }],
+      lines: [],
+      error: undefined,
+    },
+  ];
   const at = ['-e', `127.0.0.1:${api.port}`];
   const { code, out } = await run(['top', ...at]);
   assert.equal(code, 0);
@@ -35,7 +44,7 @@ test('top prints load and events once to a file, and live to a terminal', async 
     out.slice(out.indexOf('NODE  REQ')),
     `NODE  REQUESTS/S  WRITES/S  P99     MEMORY
 1     12          4         2.5 ms  100MiB
-2     -           -         -       -
+2     0           4         -       100MiB
 3     -           -         -       -
 
 12:00:02  node 1  Disk changed

@@ -143,7 +143,7 @@ function loadOf({ nodes }: SeenHealth, history: SeenHistory): readonly string[] 
     const last = recent?.samples.at(-1);
     if (recent === undefined || last === undefined) return [String(nodeId), '-', '-', '-', '-'];
     const { requestsPerS, writesPerS, requestP99Ms, memoryBytes } = last;
-    const figures = [requestsPerS.toFixed(0), writesPerS.toFixed(0), `${requestP99Ms} ms`];
+    const figures = [requestsPerS.toFixed(0), writesPerS.toFixed(0), requestsPerS > 0 ? `${requestP99Ms} ms` : '-'];
     return [String(nodeId), ...figures, showQuantity(Math.round(memoryBytes / 2 ** 20) * 2 ** 20, 'bytes')];
   });
   return formatTable(['NODE', 'REQUESTS/S', 'WRITES/S', 'P99', 'MEMORY'], rows);

@@ -16,12 +16,14 @@ export interface Drain {
   readonly isUp: (nodeId: number) => boolean;
   /** Whether Raft's connection to it works. Then it may vote, even if it does not answer. */
   readonly isConnected: (nodeId: number) => boolean;
+  /** How a node is added to this cluster. */
+  readonly join?: string;
 }
 
 /** Why the node cannot be drained now; undefined if its replicas only need time to move. */
 export function whyNotDrained(
   { nodes: present, placement }: PlanInput,
-  { nodeId, isLost, isUp, isConnected }: Drain,
+  { nodeId, isLost, isUp, isConnected, join = '--join' }: Drain,
 ): string | undefined {
   const own = present.get(nodeId);
   const held = shardsHeldBy(placement, nodeId);
@@ -49,7 +51,7 @@ export function whyNotDrained(
   // A removal does not wait for room: the shard goes on with fewer replicas.
   const mayShrink = (row: ShardRow): boolean => isLost && staying(row) > 0 && staying(row) < others;
   const kept = moving.filter((row) => row.planned.includes(nodeId) && !mayShrink(row));
-  if (kept.length > 0) return withoutTaker(kept, Math.min(...kept.map(staying)));
+  if (kept.length > 0) return withoutTaker(kept, Math.min(...kept.map(staying)), join);
   const [taker] = moving.flatMap((row) => row.planned.filter((id) => isDown(id) && !knownVoters(row).includes(id)));
   if (taker !== undefined) return withoutAnswer(taker, 'should take a replica from it');
   const founders = held.filter(isReplaced).flatMap(({ split }) => split?.waitsFor ?? []);
@@ -82,12 +84,12 @@ function withoutMajority(rows: readonly ShardRow[], down: readonly number[], { k
 }
 
 /** @param count replicas that the other nodes can hold */
-function withoutTaker(rows: readonly ShardRow[], count: number): string {
+function withoutTaker(rows: readonly ShardRow[], count: number, join: string): string {
   const other =
     count > 0
       ? `keep fewer replicas: kvorum keyspace alter ${nameOf(rows)} --replicas ${count}`
       : `delete the keys: kvorum keyspace drop ${nameOf(rows)}`;
-  return `no other node can take its replica of ${keyspacesOf(rows)}. First start another node with --join, or ${other}`;
+  return `no other node can take its replica of ${keyspacesOf(rows)}. First start another node with ${join}, or ${other}`;
 }
 
 /** The argument of a command that concerns each of these keyspaces. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { RegistryError } from '../registry/registry-error.js';
+import { whyNeeded } from './removal-rules.js';
 import { FakeCluster } from './testing/fake-cluster.js';
 import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { newShardRow } from '../placement/keyspace-changes.js';
@@ -230,4 +231,14 @@ test('a voter that should become a learner is not counted, like one that is leav
   assert.deepEqual([cluster.row(3)?.pin, cluster.confState.voters], ['learner', [1, 2, 3]]);
   // Node 4 replaces node 3, so there is no replacement for another one.
   await assert.rejects(cluster.service(1).leave(2, 0), { code: 'MEMBERSHIP_REFUSED' });
+});
+
+test('without gossip, a refused removal says how a node can join', async () => {
+  const cluster = new FakeCluster([1, 2, 3]);
+  const view = await cluster.service(1).members();
+  const members = view.members.map((member) => ({ ...member, gossip: undefined }));
+  const whys = members.map((member) =>
+    whyNeeded({ ...view, members }, { member, after: 'gone', health: [], minimumVoters: 0 }),
+  );
+  assert.match(String(whys[0]), /first restart each member with --gossip-address/);
 });

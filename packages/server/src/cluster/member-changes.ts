@@ -19,6 +19,7 @@ import { notManaged, RegistryError } from '../registry/registry-error.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { keyspacesOf, whyNotDrained } from './drain-rules.js';
+import { joinFlag } from './health/spares.js';
 import { LEAVE_ON_STOP_MS_MAX, MEMBER_CHANGE_MS_DEFAULT } from './limits.js';
 import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
 import { whyNeeded } from './removal-rules.js';
@@ -185,7 +186,8 @@ export class MemberChanges {
     const isUp = answering(health);
     // A machine that is gone is always marked as lost: that starts the repairs that are possible, and allows a drop.
     if (end === 'lost' && !isUp(nodeId)) return;
-    const obstacle = whyNotDrained(registry, { nodeId, isLost: end === 'lost', isUp, isConnected: this.#isConnected });
+    const drain = { nodeId, isLost: end === 'lost', isUp, isConnected: this.#isConnected };
+    const obstacle = whyNotDrained(registry, { ...drain, join: joinFlag(view.members) });
     if (obstacle !== undefined) throw refusedChange(`the cluster needs node ${nodeId}: ${obstacle}`);
   }
 

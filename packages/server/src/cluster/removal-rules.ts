@@ -1,7 +1,7 @@
 /** Decides which nodes a cluster cannot do without, before the shards' leaders are asked. Pure. */
 import { oddUpTo } from '../options/voters.js';
 import type { ClusterMember, ClusterView, NodeHealth } from '../membership/cluster-service.js';
-import { isFreeLearner, isSpare } from './health/spares.js';
+import { isFreeLearner, isSpare, joinFlag } from './health/spares.js';
 
 interface Other extends ClusterMember {
   readonly health: NodeHealth;
@@ -35,7 +35,7 @@ export function whyNeeded(
     return member.nodeId === nodeId || of === undefined ? [] : [{ ...member, health: of }];
   });
   if (membership === 'voter' && voters <= wantedVoters && !others.some(isSpare)) {
-    return `node ${nodeId} must stay a voter, because no learner is ready to take its place. ${helpOf(others, voters)}`;
+    return `node ${nodeId} must stay a voter, because no learner is ready to take its place. ${helpOf(members, others, voters)}`;
   }
   const couldVote = membership === 'voter' || isFreeLearner({ membership, pin, state });
   // Removing an unreachable node is allowed, because the operator thereby declares that it will not return. A demoted
@@ -47,15 +47,15 @@ export function whyNeeded(
   const now = oddUpTo(Math.min(wantedVoters, expected));
   const then = oddUpTo(Math.min(wantedVoters, expected - 1));
   if (then >= now) return undefined;
-  return `the cluster needs node ${nodeId}: the number of voters must be odd, so without this node it could have only ${then} instead of ${now}. ${helpOf(others, now)}`;
+  return `the cluster needs node ${nodeId}: the number of voters must be odd, so without this node it could have only ${then} instead of ${now}. ${helpOf(members, others, now)}`;
 }
 
-function helpOf(others: readonly Other[], voters: number): string {
+function helpOf(members: readonly ClusterMember[], others: readonly Other[], voters: number): string {
   const pinned = others.find((member) => member.pin === 'learner' && isSpare({ ...member, pin: undefined }));
   const help =
     pinned === undefined
-      ? 'First start another node with --join, and wait until it has caught up'
-      : `Node ${pinned.nodeId} is pinned as a learner: first make it a voter (kvorum promote ${pinned.nodeId}), or start another node with --join`;
+      ? `First start another node with ${joinFlag(members)}, and wait until it has caught up`
+      : `Node ${pinned.nodeId} is pinned as a learner: first make it a voter (kvorum promote ${pinned.nodeId}), or start another node with ${joinFlag(members)}`;
   const fewer = `. Or accept a cluster that survives ${voters > 3 ? 'fewer failures' : 'no failure'}: kvorum members --voters ${Math.max(1, oddUpTo(voters - 1))}`;
   return voters > 1 ? `${help}${fewer}` : help;
 }

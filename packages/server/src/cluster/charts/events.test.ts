@@ -76,3 +76,9 @@ test('a replica that moves does not read as a node that is removed', () => {
     'Made the replica of shard 7 on node 4 a voter and made the replica of shard 7 on node 1 a learner',
   );
 });
+
+test('the line of a move does not repeat its fields', () => {
+  const fields = { shard: '11', reason: 'dropLearner', changes: 'remove 6' };
+  const lines = [{ atMs: 1, level: 'info', message: 'removed node 6', fields }];
+  assert.deepEqual(clusterEvents([{ nodeId: 2, startedMs: 0, lines }], 3)[0]?.fields, {});
+});

@@ -32,6 +32,7 @@ export function clusterEvents(nodes: readonly NodeLines[], nowMs: number): reado
       // Lines without a shard are about `default`, or about the whole node.
       const isKnown = (name: string, value: string): boolean =>
         (name === 'shard' && value === '1') ||
+        (['shard', 'reason', 'changes'].includes(name) && plain.includes(`the replica of shard ${fields['shard']} `)) ||
         (['nodeId', 'peer'].includes(name) && `${plain} `.includes(`node ${value} `));
       const details = Object.entries(fields).filter(([name, value]) => !isKnown(name, value));
       return { atMs, level, who, message: sentence, fields: Object.fromEntries(details), isNewLeader: false };

@@ -85,7 +85,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 1,
     warnings: [
-      'node 5 (10.0.0.5:2380) does not answer (no answer within 2000 ms), and no learner can replace it: start it, or start another node with --join',
+      'node 5 (10.0.0.5:2380) does not answer (no answer within 2000 ms), and no learner can replace it: it may still run. If it has stopped, start it, or start another node with --join',
     ],
   },
   {
@@ -95,7 +95,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it. If it stays down, node 4 (10.0.0.4:2380) becomes a voter in its place after deadNodeGraceMs (10 minutes by default)',
+      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): it may still run. If it has stopped, start it. If it stays down, node 4 (10.0.0.4:2380) becomes a voter in its place after deadNodeGraceMs (10 minutes by default)',
     ],
   },
   {
@@ -117,7 +117,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it. The learner, node 4 (10.0.0.4:2380), is pinned in that role and does not take over by itself; to make it a voter: kvorum promote 4',
+      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): it may still run. If it has stopped, start it. The learner, node 4 (10.0.0.4:2380), is pinned in that role and does not take over by itself; to make it a voter: kvorum promote 4',
       'node 5 (10.0.0.5:2380) is 60,000 entries behind the leader. If the node does not catch up, check its disk, CPU and network',
     ],
   },
@@ -220,7 +220,7 @@ const cases: readonly Case[] = [
     tolerated: 0,
     warnings: [
       'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms), but gossip says that it is alive: check the network between node 3 and the node that you asked',
-      'node 4 (10.0.0.4:2380) does not answer (no answer within 2000 ms): start it, or remove it with kvorum remove 4',
+      'node 4 (10.0.0.4:2380) does not answer (no answer within 2000 ms): it may still run. If it has stopped, start it, or remove it with kvorum remove 4',
     ],
   },
   {

@@ -27,10 +27,11 @@ for (const [status, toleratedFailures, nodes, voters, summary] of [
   [
     'degraded',
     0,
-    [one, two],
+    [one, two, starting],
     3,
     'The cluster works, but needs attention. If one more voter fails, the cluster goes down.',
   ],
+  ['degraded', 1, [one, two, three], 3, 'The cluster works, but needs attention. It keeps working if one voter fails.'],
   ['down', 0, [one], 3, 'The cluster is down: it serves no reads or writes.'],
 ] as const) {
   test(`summary: ${summary}`, () => assert.equal(summaryOf({ status, toleratedFailures, nodes }, voters), summary));

@@ -27,7 +27,7 @@ export function summaryOf(health: Summarized, voters: number, others: readonly K
   }
   const isReady = nodes.every((node) => node.isReady);
   const state = status === 'degraded' ? 'works, but needs attention' : isReady ? 'is healthy' : 'works';
-  const more = status === 'degraded' ? ' more' : '';
+  const more = status === 'degraded' && !isReady ? ' more' : '';
   const least = Math.min(...others.map((keyspace) => keyspace.toleratedFailures));
   if (least >= toleratedFailures) return `The cluster ${state}. ${toleranceOf(toleratedFailures, voters, more)}`;
   const weakest = namesOf(others.filter((keyspace) => keyspace.toleratedFailures === least));

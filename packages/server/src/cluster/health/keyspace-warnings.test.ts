@@ -22,6 +22,7 @@ interface Situation {
   readonly isPaused?: boolean;
   readonly systemVoters?: readonly number[];
   readonly areRightsOn?: boolean;
+  readonly isClosed?: boolean;
 }
 
 /** The health, without the warnings that it would also have without keyspaces. */
@@ -29,7 +30,11 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   const { nodes = 5, voters = 3, down = [], lost = [], opening = [], isPaused = false } = situation;
   const members = Array.from({ length: nodes }, (_, at): ClusterMember => {
     const state = lost.includes(at + 1) ? 'lost' : 'active';
-    return fakeMember(at + 1, { membership: at < voters ? 'voter' : 'learner', state });
+    return fakeMember(at + 1, {
+      membership: at < voters ? 'voter' : 'learner',
+      state,
+      ...(situation.isClosed && { gossip: undefined }),
+    });
   });
   const up = members.map(({ nodeId }) => nodeId).filter((nodeId) => !down.includes(nodeId));
   const stats = { incarnation: '', clusterId: '', isReady: true, role: 'follower', leader: 1, warnings: [] };
@@ -283,4 +288,11 @@ test('without a quorum, no warning advises recover --keyspace, which needs one',
     'no majority for slots 8192-16383 of keyspace b (1 of 2 shards), so reads and writes of their keys fail; the other slots serve. First restore the quorum',
     'no majority in keyspace a, so reads and writes fail there. First restore the quorum',
   ]);
+});
+
+test('without gossip, no warning advises a join that would fail', () => {
+  const situation = { nodes: 3, down: [3], isClosed: true };
+  const { all } = healthOf({ a: { on: [1, 2, 3] }, b: { on: [1, 2, 3], replicas: 5 } }, situation);
+  assert.match(all.join('\n'), /too few nodes are left to take over: start it$/m);
+  assert.match(all.join('\n'), /--join \(for that, first restart each member with --gossip-address\)/);
 });

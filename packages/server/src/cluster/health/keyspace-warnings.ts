@@ -8,6 +8,7 @@ import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.
 import { isMajority } from '../../shard/configuration/membership.js';
 import { oversizedShards } from '../keyspaces/split-view.js';
 import { isAway, type Seen } from './node-warnings.js';
+import { joinFlag } from './spares.js';
 import { counted, fullnessOf, listed, mayStillRun, nameOf, namesOf, quotaWarning, slotsOf } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
@@ -48,7 +49,10 @@ export function keyspaceWarnings(
     ...about('NO_LEADER', leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
     ...nodes.flatMap((node) => missingOn(node, up, nodes, waiting).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
-    ...tooFewNodes(up.filter(({ shards }) => !shards.some(({ id }) => waiting.includes(id)))),
+    ...tooFewNodes(
+      up.filter(({ shards }) => !shards.some(({ id }) => waiting.includes(id))),
+      nodes,
+    ),
     ...nearQuota([...keyspaces.filter(({ name }) => name === 'default'), ...up], false),
     ...nearQuota(up, true),
     ...blockedSplits(up),
@@ -143,12 +147,13 @@ function missingOn(
     if (!isAway(node)) return `${what}: the node answers, and gets a new copy; wait a moment`;
     if (isNeeded) return `${what}: start it`;
     const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
-    if (shards.some(({ id }) => waiting.includes(id))) return `${what}: start it, or add a node`;
+    const startOrAdd = node.gossip === undefined ? 'start it' : 'start it, or add a node';
+    if (shards.some(({ id }) => waiting.includes(id))) return `${what}: ${startOrAdd}`;
     if (shards.every(({ planned }) => !planned.includes(nodeId)))
       return `${what}: other nodes take over. To see the progress: kvorum rebalance`;
     const usable = nodes.filter((each) => !isAway(each) && each.state === 'active' && each.pin !== 'learner');
     if (!shards.every(({ replicas }) => usable.some((other) => !replicas.includes(other.nodeId))))
-      return `${what}, and too few nodes are left to take over: start it, or add a node`;
+      return `${what}, and too few nodes are left to take over: ${startOrAdd}`;
     return `${what}: start it. Otherwise other nodes take over after deadNodeGraceMs, or at once with kvorum remove ${nodeId}`;
   });
 }
@@ -190,7 +195,7 @@ function tooLarge(up: readonly KeyspaceInfo[]): readonly Warning[] {
   });
 }
 
-function tooFewNodes(up: readonly KeyspaceInfo[]): readonly Warning[] {
+function tooFewNodes(up: readonly KeyspaceInfo[], nodes: readonly Seen[]): readonly Warning[] {
   const placedOf = ({ shards }: KeyspaceInfo): number => Math.min(...shards.map(({ planned }) => planned.length));
   const short = up.filter((keyspace) => placedOf(keyspace) < keyspace.wantedReplicas);
   return [...new Set(short.map(({ wantedReplicas }) => wantedReplicas))].flatMap((wanted) => {
@@ -198,7 +203,7 @@ function tooFewNodes(up: readonly KeyspaceInfo[]): readonly Warning[] {
     const placed = Math.min(...keyspaces.map(placedOf));
     const name = keyspaces.length === 1 ? keyspaces[0]?.name : 'NAME';
     return about('TOO_FEW_NODES', keyspaces, (names) => {
-      return `${names} should have ${wanted} replicas, but only ${counted(placed, 'node')} can hold one: start ${counted(wanted - placed, 'more node')} with --join, or lower the number with kvorum keyspace alter ${name} --replicas ${placed}`;
+      return `${names} should have ${wanted} replicas, but only ${counted(placed, 'node')} can hold one: start ${counted(wanted - placed, 'more node')} with ${joinFlag(nodes)}, or lower the number with kvorum keyspace alter ${name} --replicas ${placed}`;
     });
   });
 }

@@ -8,7 +8,7 @@ import type { ClusterMember, ClusterView, NodeHealth } from '../../membership/cl
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
-import { isFreeLearner, isSpare } from './spares.js';
+import { isFreeLearner, isSpare, joinFlag } from './spares.js';
 import { counted, listed, mayStillRun, nameOf, roughTime, warnOf } from './words.js';
 
 /** Clocks that differ by more than this cause a warning, in milliseconds. */
@@ -69,7 +69,7 @@ export function nodeWarnings(situation: Situation): readonly Warning[] {
 }
 
 const afterGrace = (ms?: number): string => `after deadNodeGraceMs (${ms ? roughTime(ms) : '10 minutes by default'})`;
-const ADD_NODE = 'start a node with --join and an empty data directory';
+const add = (nodes: readonly Seen[]): string => `start a node with ${joinFlag(nodes)} and an empty data directory`;
 
 type Rule = (situation: Situation) => readonly Warning[];
 
@@ -150,9 +150,10 @@ const rules: readonly Rule[] = [
         const advice = 'check its load, and that its peer port takes new connections';
         return warnOf(node, 'NODE_UNREACHABLE', `${what}, but it is still connected: ${advice}`);
       }
+      const start = node.absence === 'unheard' ? 'it may still run. If it has stopped, start it' : 'start it';
       if (node.membership !== 'voter') {
         const other = node.isNeeded ? '' : `, or remove it with kvorum remove ${node.nodeId}`;
-        return warnOf(node, 'NODE_DOWN', `${what}: start it${other}`);
+        return warnOf(node, 'NODE_DOWN', `${what}: ${start}${other}`);
       }
       const [spare] = spares;
       const pinned = nodes.find(({ pin, state, health }) => {
@@ -162,14 +163,14 @@ const rules: readonly Rule[] = [
         return warnOf(
           node,
           'NODE_DOWN',
-          `${what}: start it. If it stays down, ${nameOf(spare)} becomes a voter in its place ${afterGrace(graceMs)}`,
+          `${what}: ${start}. If it stays down, ${nameOf(spare)} becomes a voter in its place ${afterGrace(graceMs)}`,
         );
       if (pinned === undefined)
-        return warnOf(node, 'NODE_DOWN', `${what}, and no learner can replace it: start it, ${newNode(node)}`);
+        return warnOf(node, 'NODE_DOWN', `${what}, and no learner can replace it: ${start}, ${newNode(node)}`);
       return warnOf(
         node,
         'NODE_DOWN',
-        `${what}: start it. The learner, ${nameOf(pinned)}, is pinned in that role and does not take over by itself; to make it a voter: kvorum promote ${pinned.nodeId}`,
+        `${what}: ${start}. The learner, ${nameOf(pinned)}, is pinned in that role and does not take over by itself; to make it a voter: kvorum promote ${pinned.nodeId}`,
       );
     });
   },
@@ -201,7 +202,7 @@ const rules: readonly Rule[] = [
     return nodes.flatMap((node) => {
       if (node.state === 'active' || node.membership !== 'voter') return [];
       const what = node.state === 'lost' ? 'has lost its data and does not vote' : 'is leaving';
-      return warnOf(node, 'NO_REPLACEMENT', `${nameOf(node)} ${what}, and no learner can replace it: ${ADD_NODE}`);
+      return warnOf(node, 'NO_REPLACEMENT', `${nameOf(node)} ${what}, and no learner can replace it: ${add(nodes)}`);
     });
   },
   function voterCount({ view: { wantedVoters }, nodes, voters }) {
@@ -221,7 +222,7 @@ const rules: readonly Rule[] = [
       }
       return warn(
         'TOO_FEW_VOTERS',
-        `${what}${candidates > 0 ? `, and only ${counted(candidates, 'learner')} to promote` : ''}: start ${counted(missing, 'more node')} with --join, or lower the number of voters with kvorum members --voters ${oddUpTo(count)}`,
+        `${what}${candidates > 0 ? `, and only ${counted(candidates, 'learner')} to promote` : ''}: start ${counted(missing, 'more node')} with ${joinFlag(nodes)}, or lower the number of voters with kvorum members --voters ${oddUpTo(count)}`,
       );
     }
     if (count % 2 === 1) return [];
@@ -359,7 +360,7 @@ function wayOut({ nodeId, membership, isNeeded }: Seen, nodes: readonly Seen[], 
   const comes = nodes.find((node) => isFreeLearner(node) && !isAway(node));
   if (comes !== undefined)
     return `The cluster replaces node ${nodeId} with ${nameOf(comes)}, which has to catch up first; there is nothing to do`;
-  return `No learner can replace node ${nodeId}: ${ADD_NODE}`;
+  return `No learner can replace node ${nodeId}: ${add(nodes)}`;
 }
 
 /** Whether another node refuses its handshake for its version. It may still answer calls, which need no handshake. */

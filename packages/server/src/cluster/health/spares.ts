@@ -23,3 +23,9 @@ export function isFreeLearner({
 }: Pick<ClusterMember, 'membership' | 'state' | 'pin'>): boolean {
   return membership === 'learner' && state === 'active' && pin !== 'learner';
 }
+
+/** The option that adds a node. Without gossip, no node can join a cluster of fixed peers. */
+export function joinFlag(members: readonly ClusterMember[]): string {
+  const isClosed = members.length > 1 && members.every(({ gossip }) => gossip === undefined);
+  return isClosed ? '--join (for that, first restart each member with --gossip-address)' : '--join';
+}

@@ -116,6 +116,13 @@ export function fullnessOf({ quota, shards }: Pick<QuotaUse, 'quota' | 'shards'>
   return percent >= ALMOST_FULL_PERCENT ? 'almost full' : undefined;
 }
 
+/** `full`, or `full in 1 of 4 shards`. */
+export function fullnessText({ quota, shards }: Pick<QuotaUse, 'quota' | 'shards'>): string {
+  const fullness = fullnessOf({ quota, shards });
+  const count = shards.filter((shard) => fullnessOf({ quota, shards: [shard] }) === fullness).length;
+  return `${fullness ?? 'not full'}${count < shards.length ? ` in ${count} of ${shards.length} shards` : ''}`;
+}
+
 export function quotaWarning(full: readonly QuotaUse[], isUsedUp: boolean, areCaches: boolean): string {
   const used = isUsedUp ? 'the quota is used up' : `at least ${ALMOST_FULL_PERCENT} % of the quota is used`;
   const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
