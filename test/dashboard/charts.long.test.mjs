@@ -131,6 +131,21 @@ test('a node keeps its colour when another is removed, and a removed one has no 
   await page.locator('figure .legend', { hasText: /^now 5 5$/ }).waitFor();
 });
 
+test('charts say what they lack', { skip }, async (t) => {
+  const page = await newPage(t);
+  const samples = [20_000, 10_000].map((agoMs) => ({ atMs: Date.now() - agoMs, requestsPerS: 5 }));
+  const nodes = [
+    { nodeId: 1, startedMs: 1, samples: [{ ...samples[0], missingEntries: { 2: 0 } }, samples[1]], lines: [] },
+    { nodeId: 2, startedMs: 0, samples: [], lines: [], error: 'unreachable' },
+    { nodeId: 3, startedMs: Date.now() - 30_000, samples, lines: [] },
+  ];
+  await page.route('**/cluster/history*', (route) => route.fulfill({ json: { nodes } }));
+  await page.goto(`http://${node.clientAddress}/ui/#charts`);
+  await page.getByText(/node 1\s+node 2 \(does not answer\) node 3 \(no data before its start at \d\d:/).waitFor();
+  const lag = page.locator('figure', { hasText: 'behind the leader' }).locator('.legend');
+  assert.equal(await lag.textContent(), 'no leader');
+});
+
 test('axes show round byte sizes, integer entry counts, and unclipped time labels', { skip }, async (t) => {
   const page = await openCharts(t, [{ requestP99Ms: 1_400, behindEntries: 0, diskBytes: 40_000_000 }]);
   await page.waitForFunction(

@@ -86,6 +86,7 @@ test('the page of a node switches to another when it is killed; a fourth node jo
   const before = await startLoad(page);
   await act(page, 'Kill', 1);
   await page.waitForURL((address) => address.port !== String(port));
+  await page.getByText('Node 1 was killed, so this page has moved').waitFor();
   await checkLoad(page, before);
   await act(page, 'Start', 1);
   await card(page, 1).getByText('follower').waitFor();

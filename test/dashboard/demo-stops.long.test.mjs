@@ -45,6 +45,30 @@ test('the page of a node that removes itself shows no error of that node, and mo
   assert.deepEqual([/Node 4 was removed/, /after an error/, /Node 4 joining/].map(hasSaid), [true, false, false]);
 });
 
+test('the load says that deleted keys count as lost, and stops when its keyspace is dropped', { skip }, async (t) => {
+  const send = async (method, path) => {
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method });
+    const text = await response.text();
+    assert.ok(response.ok, text);
+    return text;
+  };
+  const page = await open(t);
+  assert.match(await page.getByRole('link', { name: 'queue', exact: true }).getAttribute('href'), /^#queues/);
+  await press(page, 'Start load');
+  await page
+    .locator('.demo .figures div', { hasText: 'Read back' })
+    .getByText(/^[1-9]/)
+    .waitFor();
+  const [first] = (await send('GET', '/ks/users/kv/?prefix=load/')).split('\n');
+  await send('DELETE', `/ks/users/kv/${JSON.parse(first).key}`);
+  await page.getByText('that somebody has deleted or changed also count as lost').waitFor();
+  const refused = page.waitForResponse((response) => response.status() === 404 && response.url().includes('/load/'));
+  await Promise.all([refused, send('DELETE', '/keyspaces/users')]);
+  await page.locator('.demo').waitFor({ state: 'detached' });
+  await send('PUT', '/keyspaces/users?shards=8');
+  await page.getByRole('button', { name: 'Start load' }).waitFor();
+});
+
 test('the longest pause stays after Stop load, also after a double click', { skip }, async (t) => {
   const page = await open(t);
   const pause = page.locator('.demo .figures div', { hasText: 'Longest pause' }).locator('dd');
@@ -67,6 +91,6 @@ test('if two nodes stop together, the page finds the third; after that, it says 
   await requireSoon(() => visited.length > 0, 'another node', { timeoutMs: 30_000 });
   await page.locator('main:not(.outdated) .card.away').nth(1).waitFor();
   await ask(2, 'stop?node=3');
-  await page.getByText('If all nodes are stopped, start them with: kvorum demo start').waitFor();
+  await page.getByText('If all nodes are stopped: kvorum demo start. If the demo has ended: kvorum demo').waitFor();
   assert.deepEqual(visited, [port + 2]);
 });

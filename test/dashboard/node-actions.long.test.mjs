@@ -53,7 +53,7 @@ test('the dialog promises a replacement only if the cluster would accept the lea
 
 test('the dialog counts the replicas that a removal moves', () => {
   const nodes = [1, 2, 3, 4].map((nodeId) => fakeMember(nodeId, { membership: nodeId < 4 ? 'voter' : 'learner' }));
-  const shards = [[2, 3, 4], [4], [1]].map((replicas) => ({ replicas }));
+  const shards = [[2, 3, 4], [4], [1]].map((replicas) => ({ replicas, hasMajority: true }));
   const said = consequenceOf({ name: 'remove', node: nodes[3] }, nodes, {}, [{ name: 'a', state: 'active', shards }]);
   assert.match(said, /First, other nodes take over its 2 replicas of keyspaces\.$/);
 });

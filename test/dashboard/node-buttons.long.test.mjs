@@ -1,6 +1,7 @@
 // Each button of a node acts once, and says how it has ended. The test answers their requests itself.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { stateOf } from '../../packages/cli/dist/keyspace-text.js';
 import { fakeHealth } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { requireSoon } from '../lib/until.mjs';
 import { press, skip, useNode } from './browser.mjs';
@@ -129,11 +130,15 @@ test('cards show a pending removal, and both they and the dialog warn if a shard
   const { page, members, health, dialog } = await openDemo(t);
   const [own] = health.keyspaces;
   const shards = [{ ...own.shards[0], replicas: [3], missing: [3], hasMajority: false }];
-  health.keyspaces = [own, { ...own, name: 'orders', shards }];
+  health.keyspaces = [own, { ...own, name: 'orders', state: 'active', shards }];
   const warning = /A stopped shard of keyspace orders needs this node.*To lose no data, start/;
   await press(page, 'Remove node 3');
   await dialog.getByText(warning).waitFor();
   await requireOnScreen(dialog);
+  assert.doesNotMatch(await dialog.textContent(), /other nodes take over/);
+  assert.ok(await dialog.getByRole('button', { name: 'Remove' }).evaluate(({ disabled }) => disabled));
+  await dialog.getByRole('textbox').fill('node 3');
+  await dialog.getByRole('button', { name: 'Remove' }).click({ trial: true });
   await press(page, 'Cancel');
   await press(page, 'Remove node 2');
   assert.doesNotMatch(await dialog.textContent(), warning);
@@ -145,4 +150,41 @@ test('cards show a pending removal, and both they and the dialog warn if a shard
     'Node 2 leaving',
     'Node 3 not answering',
   ]);
+});
+
+test('a removal that fails after it was saved is reported as waiting', { skip }, async (t) => {
+  const { page, members, dialog, confirm } = await openDemo(t);
+  await page.route('**/cluster/members', (route) => route.fulfill({ json: { members, removed: [] } }));
+  const route = await confirm('Remove node 3', 'Remove');
+  members[2].state = 'lost';
+  const error = { code: 'MEMBERSHIP_REFUSED', message: 'any text', mayHaveHappened: true };
+  await route.fulfill({ status: 409, json: { error } });
+  await page.locator('.outcome.done', { hasText: 'The removal of node 3 is saved. It waits' }).waitFor();
+  await dialog.waitFor({ state: 'detached' });
+});
+
+test('the card has the focus after its button has gone', { skip }, async (t) => {
+  const { page, members, confirm } = await openDemo(t);
+  await (await confirm('Make leader node 2', 'Make leader')).fulfill({ json: {} });
+  for (const member of members) member.isLeader = member.nodeId === 2;
+  await page.getByRole('button', { name: 'Make leader node 2' }).waitFor({ state: 'detached' });
+  await page.locator('.card:focus', { hasText: 'Node 2' }).waitFor();
+});
+
+test('a keyspace with a full shard also shows a missing replica, and fits a phone', { skip }, async (t) => {
+  const { page, health } = await openDemo(t);
+  const [own] = health.keyspaces;
+  const shards = [0, 1, 2, 3].map((at) => {
+    const slots = { firstSlot: at * 4_096, endSlot: (at + 1) * 4_096 };
+    return { ...own.shards[0], ...slots, missing: [3], countedBytes: at === 0 ? 2 ** 21 : 0 };
+  });
+  const quota = { maxBytes: 2 ** 23, whenFull: 'refuse' };
+  health.keyspaces = [
+    own,
+    { ...own, name: 'orders', isSharded: true, keys: 1_234_567, countedBytes: 2 ** 21, quota, shards },
+  ];
+  assert.equal(stateOf(health.keyspaces[1]), 'full in 1 of 4 shards, degraded');
+  await page.getByRole('cell', { name: 'full in 1 of 4 shards; missing on node 3' }).waitFor();
+  const table = page.getByRole('region', { name: 'List of keyspaces' });
+  assert.ok(await table.evaluate(({ scrollWidth, clientWidth }) => scrollWidth <= clientWidth));
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requireSoon } from '../lib/until.mjs';
-import { node, press, skip, useNode } from './browser.mjs';
+import { newPage, node, press, skip, useNode } from './browser.mjs';
 import { openThreeNodes } from './three-nodes.mjs';
 
 useNode();
@@ -89,4 +89,20 @@ test('the page stays while a dialog without text shows an outcome', { skip }, as
   await requireStay();
   await press(page, 'Cancel');
   await page.waitForURL(/\.test/);
+});
+
+test('the new page says from where it has moved, and shows no other text of its address', { skip }, async (t) => {
+  const page = await newPage(t);
+  const saidAt = async (hash) => {
+    await page.goto('about:blank');
+    await page.goto(`http://${node.clientAddress}/ui/${hash}`);
+    await page.locator('header').waitFor();
+    return (await page.locator('.outcome').allTextContents()).join();
+  };
+  assert.match(await saidAt('#keys?moved=2-killed'), /^Node 2 was killed, so this page has moved from there to 127/);
+  assert.equal(new URL(page.url()).hash, '#keys');
+  assert.match(await saidAt('#?moved=2'), /^Node 2 did not answer, so/);
+  await press(page, 'Dismiss');
+  await page.locator('.outcome').waitFor({ state: 'detached' });
+  for (const hash of ['#?moved=2-hacked', '#?moved=call+us']) assert.equal(await saidAt(hash), '');
 });

@@ -93,6 +93,9 @@ export function hasUndo(): boolean {
   return [...outcomes.values()].some(({ undo }) => undo !== undefined);
 }
 
+/** Whether the page says that this action is done. */
+export const isDone = (title: string): boolean => outcomes.get(title)?.kind === 'done';
+
 /** Whether leaving the page would lose an outcome that the user needs. */
 export function hasOpenOutcomes(): boolean {
   return [...outcomes.values()].some(({ isBrief }) => !isBrief);

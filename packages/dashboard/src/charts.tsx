@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { MemberHistory } from './cluster.js';
 import { bytes, clockTime, count, milliseconds } from './format.js';
-import { useHistory } from './history.js';
+import { HOUR_MS, useHistory } from './history.js';
 
 type Sample = MemberHistory['samples'][number];
 
@@ -89,9 +89,9 @@ export function Charts(): JSX.Element {
       <h1>The last hour</h1>
       {problem && <p class="danger">{problem}</p>}
       <p class="legend">
-        {nodes.map(({ nodeId }, at) => (
-          <span key={nodeId}>
-            <i style={{ background: coloursOf(nodes)[at] }} /> node {nodeId}
+        {nodes.map((node, at) => (
+          <span key={node.nodeId}>
+            <i style={{ background: coloursOf(nodes)[at] }} /> node {node.nodeId} {gapOf(node)}
           </span>
         ))}
         {Object.values(markKinds).map(({ title, width, height }) => (
@@ -107,6 +107,13 @@ export function Charts(): JSX.Element {
       </div>
     </>
   );
+}
+
+/** What a node's line lacks. A node keeps its samples only in memory. */
+function gapOf({ startedMs, samples, error }: MemberHistory): string {
+  if (startedMs === 0) return error === undefined ? '(removed)' : '(does not answer)';
+  const isCut = startedMs > Date.now() - HOUR_MS && samples.every(({ atMs }) => atMs >= startedMs);
+  return isCut ? `(no data before its start at ${clockTime(startedMs)})` : '';
 }
 
 /** The data under the pointer. */
@@ -163,7 +170,11 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
     };
   }, [ids]);
   useEffect(() => plot.current?.setData(dataOf(row, nodes)), [nodes]);
+  // Only a leader reports the entries that the others lack.
+  const isLed = nodes.some((node) => node.startedMs && (node.current ?? node.samples.at(-1))?.missingEntries);
+  const isUnknown = row.name === 'missingEntries' && !isLed;
   const current = useMemo(() => {
+    if (isUnknown) return [];
     const [, ...series] = dataOf(row, nodes);
     // A node that is down or removed has no start.
     return series.map((all, at) => (nodes[at]?.startedMs ? [...all].findLast((value) => value !== undefined) : null));
@@ -173,7 +184,7 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
       <figcaption>{row.title}</figcaption>
       <div ref={place} />
       <p class="legend">
-        <span class="quiet">{hovered ? clockTime(hovered.atS * 1_000) : 'now'}</span>
+        <span class="quiet">{hovered ? clockTime(hovered.atS * 1_000) : isUnknown ? 'no leader' : 'now'}</span>
         {(hovered?.values ?? current).map((value, at) =>
           typeof value === 'number' ? (
             <span key={at}>

@@ -50,8 +50,8 @@ const TAKE_OVER_MS = 2_000;
 const PROBE_MS = 1_000;
 /** A node that is stopping still answers while it hands over its shards, for up to one election timeout. */
 const STOPPING_MS = 2_000;
-/** How long the page looks whether a node is gone. */
-const GONE_MS = 5_000;
+/** How long the page looks whether an action without a clear answer has worked. */
+const SEEN_MS = 5_000;
 
 /** Calls `listener` on every change. Returns a function that unsubscribes. */
 export function followCluster(listener: (state: LiveState) => void): () => void {
@@ -146,13 +146,13 @@ async function answersAgain(): Promise<boolean> {
 
 const loopback = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\]):(\d+)$/;
 
-/** Whether the cluster soon reports that the node does not answer. Without a report, the network may be the cause. */
-export async function isSeenGone(node: Node): Promise<boolean> {
-  for (const signal = AbortSignal.timeout(GONE_MS); !signal.aborted; await sleep(PROBE_MS)) {
-    const health = await requestJson<ClusterHealth>('/cluster/health', { signal }).catch(() => undefined);
-    if (health?.nodes.some(({ nodeId, error }) => nodeId === node.nodeId && error !== undefined)) return true;
+/** The first report at this path that `holds`, if one comes soon. Without it, the network may be the cause. */
+export async function seenSoon<T>(path: string, holds: (report: T) => boolean): Promise<T | undefined> {
+  for (const signal = AbortSignal.timeout(SEEN_MS); !signal.aborted; await sleep(PROBE_MS)) {
+    const report = await requestJson<T>(path, { signal }).catch(() => undefined);
+    if (report !== undefined && holds(report)) return report;
   }
-  return false;
+  return undefined;
 }
 
 /** Returns the dashboard URL of another node that answers, and is neither stopping nor leaving. */

@@ -6,7 +6,7 @@ import { FigureList } from './figures.js';
 import { count, milliseconds } from './format.js';
 import { endOf } from './key.js';
 import { may, type Me } from './me.js';
-import { messageOf, request, requestRows } from './request.js';
+import { messageOf, request, RequestError, requestRows } from './request.js';
 import { sleep } from './stream.js';
 
 /** Its shards have leaders on all nodes, so the load notices whichever is killed. */
@@ -47,12 +47,9 @@ function takeFromAddress(): Progress | undefined {
   return { startedMs, acknowledged, lastMs, pauseMs };
 }
 
-/** The fragment with which the page continues at another node. */
-export function hashWithLoad(): string {
-  const { hash } = location;
-  if (!run?.isRunning) return hash;
-  const progress = [run.startedMs, run.acknowledged, run.lastMs, run.pauseMs].join('-');
-  return `${hash || '#'}${hash.includes('?') ? '&' : '?'}load=${progress}`;
+/** Lets the load continue at another node. @param hash a fragment with a query */
+export function hashWithLoad(hash: string): string {
+  return run?.isRunning ? `${hash}&load=${[run.startedMs, run.acknowledged, run.lastMs, run.pauseMs].join('-')}` : hash;
 }
 
 /** Call it only in a demo: a link must not make the page write to any other cluster. */
@@ -82,6 +79,9 @@ function stop(own: Run): void {
   own.isRunning = false;
 }
 
+/** The keyspace or the right to use it is gone, and with it the panel that could stop the load. */
+const isFinal = (error: unknown): boolean => error instanceof RequestError && [401, 403, 404].includes(error.status);
+
 /** Repeats each write until it is acknowledged. */
 async function write(own: Run): Promise<void> {
   while (own.isRunning && Date.now() - own.startedMs < RUN_MS) {
@@ -95,6 +95,7 @@ async function write(own: Run): Promise<void> {
       own.problem = undefined;
     } catch (error) {
       own.problem = `Writes fail: ${messageOf(error)}`;
+      if (isFinal(error)) break;
       await sleep(WRITE_EVERY_MS);
       continue;
     }
@@ -117,6 +118,7 @@ async function check(own: Run): Promise<void> {
       if (!isRunning && acknowledged === own.acknowledged) return;
     } catch (error) {
       own.problem = `Reads fail: ${messageOf(error)}`;
+      if (isFinal(error)) return stop(own);
     }
     await sleep(CHECK_EVERY_MS);
   }
@@ -141,7 +143,7 @@ export function DemoLoad({ hasSamples }: { readonly hasSamples: boolean }): JSX.
           {hasSamples && (
             <>
               The keyspace shop has sample <a href="#keys?keyspace=shop">keys</a> and a{' '}
-              <a href="#coordination?keyspace=shop">queue</a>.
+              <a href="#queues?keyspace=shop">queue</a>.
             </>
           )}
         </span>
@@ -161,6 +163,7 @@ export function DemoLoad({ hasSamples }: { readonly hasSamples: boolean }): JSX.
           }}
         />
       )}
+      {Boolean(run?.checked?.lost) && <p>Keys that somebody has deleted or changed also count as lost.</p>}
       {run?.problem && <p class="danger">{run.problem}</p>}
     </section>
   );

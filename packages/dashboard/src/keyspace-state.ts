@@ -1,5 +1,5 @@
 /** What the reports of shards mean for people. Pure. */
-import { fullnessOf } from '@kvorum/server/internal/cluster/health/words.js';
+import { fullnessOf, fullnessText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { KeyspaceInfo, ShardInfo } from './cluster.js';
 import { named } from './format.js';
 
@@ -20,12 +20,12 @@ export function stateOfKeyspace(keyspace: KeyspaceInfo): State {
     return { level: 'down', text: `no majority${part}` };
   }
   const fullness = fullnessOf(keyspace);
-  if (fullness === 'full') return { level: 'down', text: fullness };
   const hurt = hurtOf(shards);
+  if (fullness === 'full') return { level: 'down', text: `${fullnessText(keyspace)}${hurt ? `; ${hurt.text}` : ''}` };
   if (hurt !== undefined) return hurt;
   if (name !== 'default' && shards.some(({ planned }) => planned.length < wantedReplicas))
     return { level: 'degraded', text: 'too few nodes' };
-  if (fullness !== undefined) return { level: 'degraded', text: fullness };
+  if (fullness !== undefined) return { level: 'degraded', text: fullnessText(keyspace) };
   if (shards.some(({ split }) => split !== undefined)) return { level: 'moving', text: 'splitting' };
   return movesLeft > 0 ? { level: 'moving', text: 'moving' } : { level: 'ok', text: 'ok' };
 }

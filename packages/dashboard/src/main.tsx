@@ -6,7 +6,7 @@ import { RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { type Cluster, followCluster, type LiveState } from './cluster.js';
 import { Coordination } from './coordination.js';
-import { hashWithLoad, resumeLoad } from './demo-load.js';
+import { resumeLoad } from './demo-load.js';
 import { hasDrafts } from './edited-key.js';
 import { hasTypedText } from './form.js';
 import { Keys } from './keys.js';
@@ -14,6 +14,7 @@ import { KeyspacePage } from './keyspace-page.js';
 import { Keyspaces } from './keyspaces.js';
 import { Load } from './load.js';
 import { grantsFor, type Me, MeContext, startOf, useMe } from './me.js';
+import { hashOfMove } from './moved.js';
 import type { Runner } from './node-actions.js';
 import { Overview } from './overview.js';
 import { type KeyPlace, keyPlaceOf, keyspaceOf } from './place.js';
@@ -149,7 +150,7 @@ function Pages({ session, asked }: { readonly session: Session; readonly asked: 
   useEffect(() => {
     // A dialog can hold the outcome of its action.
     const isInUse = hasTypedText() || hasOpenOutcomes() || document.querySelector('dialog[open]') !== null;
-    if (other !== undefined && !hasUnfinishedWork() && !isInUse) location.replace(other + hashWithLoad());
+    if (other !== undefined && !hasUnfinishedWork() && !isInUse) location.replace(other + hashOfMove(cluster));
   });
   const links = isReadOnly ? [['', 'Overview (read-only)']] : pagesOf(me).map((name) => [name, pages[name]]);
   return (
@@ -180,9 +181,11 @@ function Pages({ session, asked }: { readonly session: Session; readonly asked: 
       </header>
       {problem && (
         <p class="problem" role="alert">
-          {problem}. {other ? <a href={other + hashWithLoad()}>Open another node</a> : 'Trying again …'}
+          {problem}. {other ? <a href={other + hashOfMove(cluster)}>Open another node</a> : 'Trying again …'}
           {(place?.page === '' || place?.page === 'keyspaces') && cluster && ' Below is the last known state.'}
-          {runner?.runner === 'demo' && !other && ' If all nodes are stopped, start them with: kvorum demo start'}
+          {runner?.runner === 'demo' &&
+            !other &&
+            ' If all nodes are stopped: kvorum demo start. If the demo has ended: kvorum demo'}
         </p>
       )}
       <main class={problem && 'outdated'}>

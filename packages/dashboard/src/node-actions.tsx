@@ -1,11 +1,12 @@
 /** Actions on nodes: their buttons, and the dialog that explains the consequences and asks for confirmation. */
 import { isSpare } from '@kvorum/server/internal/cluster/health/spares.js';
 import { namesOf } from '@kvorum/server/internal/cluster/health/words.js';
+import type { ClusterHealth, ClusterView } from '@kvorum/server/internal/membership/cluster-service.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { act, ActionButton, useIsRunning } from './action.js';
 import { mayHaveHappened, send } from './request.js';
-import { isSeenGone, type KeyspaceInfo, type Node, type ShardInfo } from './cluster.js';
+import { type KeyspaceInfo, type Node, seenSoon, type ShardInfo } from './cluster.js';
 import { useDialog } from './dialog.js';
 import { Problem } from './form.js';
 import { counted } from './format.js';
@@ -79,7 +80,10 @@ export function consequenceOf(
   const shards = keyspaces.flatMap((each) => (each.name !== 'default' && each.state === 'active' ? each.shards : []));
   const held = shards.filter(({ replicas }) => node !== undefined && replicas.includes(node.nodeId)).length;
   const share = shards.length === 0 ? '' : ' Then it gets its share of the replicas of keyspaces.';
-  const moves = held === 0 ? '' : ` First, other nodes take over its ${counted(held, 'replica')} of keyspaces.`;
+  const moves =
+    held === 0 || waitingFor(node, keyspaces).length > 0
+      ? ''
+      : ` First, other nodes take over its ${counted(held, 'replica')} of keyspaces.`;
   const restart = runner === 'kubernetes' ? ' Kubernetes starts its pod again.' : '';
   const pod =
     runner === 'kubernetes' ? ` If the pod of node ${node?.nodeId} still exists, it then joins as a new node.` : '';
@@ -120,8 +124,16 @@ async function perform(action: NodeAction, { runner }: Runner): Promise<string> 
   try {
     await send('PUT', `/cluster/${name}${node ? `?node=${node.nodeId}` : ''}`, undefined, kinds[name].limitMs);
   } catch (error) {
-    // The answer can be lost because it came from the node that has ended.
-    if (!(stops && node && mayHaveHappened(error) && (await isSeenGone(node)))) throw error;
+    if (!(node && mayHaveHappened(error) && (stops || name === 'remove'))) throw error;
+    const isOwn = ({ nodeId }: { readonly nodeId: number }): boolean => nodeId === node.nodeId;
+    const isGone = ({ nodes }: ClusterHealth): boolean => nodes.find(isOwn)?.error !== undefined;
+    const isPending = ({ members }: ClusterView): boolean => members.find(isOwn)?.state === 'lost';
+    const isSaved = (view: ClusterView): boolean => isPending(view) || view.removed.some(isOwn);
+    // The answer can be lost because it came from the node that has ended. A removal that must wait also fails.
+    const seen = await (stops ? seenSoon('/cluster/health', isGone) : seenSoon('/cluster/members', isSaved));
+    if (seen === undefined) throw error;
+    if ('members' in seen && isPending(seen))
+      return `The removal of node ${node.nodeId} is saved. It waits until other nodes have taken over.`;
   }
   // Kubernetes answers before a pod has started or ended.
   if (runner === 'kubernetes' && (stops || name === 'add')) return `Kubernetes has accepted “${titleOf(action)}”.`;
@@ -151,10 +163,14 @@ export function NodeButton({ action, isPossible, onChoose }: ButtonProps): JSX.E
   );
 }
 
-/** Warns if a shard has stopped, and waits for this node. */
+/** The keyspaces in which a shard has stopped, and waits for this node. */
+function waitingFor(node: Node | undefined, keyspaces: readonly KeyspaceInfo[]): readonly KeyspaceInfo[] {
+  const waits = ({ hasMajority, missing }: ShardInfo) => !hasMajority && node && missing.includes(node.nodeId);
+  return keyspaces.filter(({ state, shards }) => state !== 'dropping' && shards.some(waits));
+}
+
 export function Needed({ node, keyspaces }: { node: Node; keyspaces: readonly KeyspaceInfo[] }): JSX.Element | null {
-  const waits = ({ hasMajority, missing }: ShardInfo): boolean => !hasMajority && missing.includes(node.nodeId);
-  const waiting = keyspaces.filter(({ state, shards }) => state !== 'dropping' && shards.some(waits));
+  const waiting = waitingFor(node, keyspaces);
   if (waiting.length === 0) return null;
   return (
     <p class="danger">
@@ -188,13 +204,18 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose }: ConfirmPr
   const answer = useStopAnswer(stops ? node?.nodeId : undefined);
   const isOpen = isPossible && !isBusy;
   const nodeName = `node ${node?.nodeId}`;
-  const isConfirmed = !stops || answer?.canStop === true || typed.trim().toLowerCase() === nodeName;
+  const isRisky = answer?.canStop === false || (removes && waitingFor(node, keyspaces).length > 0);
+  const isConfirmed = (!isRisky && (!stops || answer !== undefined)) || typed.trim().toLowerCase() === nodeName;
   // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
   const run = async (): Promise<string> => {
     setProblem(undefined);
     const done = await perform(action, runner);
+    const hadFocus = dialog.current?.open;
     close();
+    // The button that opened the dialog goes now, and after a removal its card goes too.
+    if (hadFocus && node)
+      document.getElementById(removes ? 'nodes' : `node-${node.nodeId}`)?.focus({ preventScroll: true });
     return done;
   };
   return (
@@ -214,7 +235,7 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose }: ConfirmPr
         )}
         {removes && now && <Needed node={now} keyspaces={keyspaces} />}
         {stops && isOpen && <StopAdvice answer={answer} />}
-        {isOpen && answer?.canStop === false && (
+        {isOpen && isRisky && (
           <label>
             To confirm, type “<b>{nodeName}</b>”
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />

@@ -42,7 +42,7 @@ export function Overview({ cluster, runner }: Props): JSX.Element {
       {runner?.runner === 'demo' && mayRunLoad(me, keyspaces) && (
         <DemoLoad hasSamples={me.isRoot && keyspaces.some(({ name }) => name === 'shop')} />
       )}
-      <section class="cards" aria-label="Nodes">
+      <section id="nodes" tabIndex={-1} class="cards" aria-label="Nodes">
         {nodes.map((node) => (
           <Card
             key={node.nodeId}
@@ -141,7 +141,7 @@ function Card({ node, keyspaces, actions, possible, onChoose }: CardProps): JSX.
     ['Problem', health?.error],
   ];
   return (
-    <article class={`card ${node.isAlive && !node.isHung ? '' : 'away'}`}>
+    <article id={`node-${nodeId}`} tabIndex={-1} class={`card ${node.isAlive && !node.isHung ? '' : 'away'}`}>
       <h2>
         Node {nodeId} <span class={`badge ${node.isLeader && node.isAlive ? 'leader' : ''}`}>{roleOf(node)}</span>
       </h2>
