@@ -152,6 +152,28 @@ test('after Retry by keyboard, the list has the focus, and Enter does nothing mo
   assert.deepEqual([await page.locator(':focus').textContent(), (await queue.counts()).dead], ['d1', 2]);
 });
 
+test('a second Enter on Retry does nothing, while its row is still there', { skip }, async (t) => {
+  const { page } = await openWork(t, 'dead');
+  await button(page, 'Retry').focus();
+  const nowMs = Date.now();
+  await page.clock.setFixedTime(nowMs);
+  await page.clock.pauseAt(nowMs);
+  let writes = 0;
+  await page.route('**/*', (route) => {
+    // After the write, no read gets an answer.
+    if (writes === 0 || isWrite(route.request())) void route.continue();
+    writes += Number(isWrite(route.request()));
+  });
+  await page.keyboard.press('Enter');
+  await outcome(page, 'done').waitFor();
+  await page.keyboard.press('Enter');
+  await page.clock.runFor(100);
+  assert.deepEqual(
+    [await page.locator('[aria-busy=true]').count(), await page.locator('.outcome.done').count(), writes],
+    [0, 1, 1],
+  );
+});
+
 test('a page that Clear has emptied gives way to the first', { skip }, async (t) => {
   const { page, queue } = await openWork(t, 'delayed');
   await queue.addMany(numbered(50), { delay: '1h' });

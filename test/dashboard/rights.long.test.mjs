@@ -44,7 +44,7 @@ test('root signs in, and manages users, roles and tokens', { skip }, async (t) =
   await tokens.getByLabel('Name').fill('ci');
   await tokens.getByLabel('User').fill('eve');
   await press(page, 'Create token');
-  const token = await tokens.locator('code').textContent();
+  const token = await page.locator('.outcome code').textContent();
   await checkLooks(page, 'users');
   const headers = { authorization: `Bearer ${token}` };
   const status = async () => (await fetch(`http://${node.clientAddress}/kv/%3Cb%3Eshop/a`, { headers })).status;

@@ -110,7 +110,7 @@ test('a password is typed twice and confirmed, and every user can change their o
 
 test('the page recovers from a failed read, and says when it is not up to date', { skip }, async (t) => {
   const { page, rights, users } = await openUsers(t);
-  await page.route('**/auth/roles', (route) => route.abort());
+  await page.route('**/auth/roles', (each) => each.abort());
   await page.getByText('This is not up to date').waitFor();
   await page.reload();
   await page.getByText('This is not up to date').waitFor();
@@ -118,6 +118,13 @@ test('the page recovers from a failed read, and says when it is not up to date',
   await page.unrouteAll();
   await users.getByText('late', { exact: true }).waitFor();
   assert.equal(await page.getByText('This is not up to date').count(), 0);
+  await page.clock.install();
+  const hanging = new Promise((resolve) => void page.route('**/auth/roles', resolve, { times: 1 }));
+  const route = await hanging;
+  await page.clock.fastForward(8_000);
+  await page.getByText('This is not up to date: the node is slow to answer.').waitFor();
+  await route.continue();
+  await page.getByText('This is not up to date').waitFor({ state: 'detached' });
 });
 
 test('a token is offered only while it works, and can be pasted with spaces', { skip }, async (t) => {
@@ -129,16 +136,28 @@ test('a token is offered only while it works, and can be pasted with spaces', { 
     await press(page, 'Create token');
   };
   await create('one', 'bot');
-  await tokens.getByText('Copy the token one of bot now').waitFor();
+  await page.getByText('Copy the token one of bot now').waitFor();
   await rights.remove('tokens/one');
-  await tokens.locator('code').waitFor({ state: 'detached' });
+  await page.locator('.outcome code').waitFor({ state: 'detached' });
+  await create('one', 'bot');
+  await tokens.getByText(/^one of bot/).waitFor();
+  // The page reads nothing between the two steps.
+  await page.getByRole('link', { name: 'Keyspaces' }).click();
+  await page.getByText('Copy the token one of bot now').waitFor();
+  await rights.remove('tokens/one');
+  await rights.post('tokens', { name: 'one', user: 'bot' });
+  await page.goBack();
+  await page.locator('.outcome code').waitFor({ state: 'detached' });
+  await tokens.getByLabel('Time to live').fill('never');
   await create('two', 'bot');
-  const token = await tokens.locator('code').textContent();
+  const token = await page.locator('.outcome code').textContent();
   await create('not a name', 'bot');
   await tokens.getByText(/^invalid token name\. Allowed: /).waitFor();
-  assert.equal(await tokens.locator('code').count(), 0);
-  await rights.post('tokens', { name: 'short', user: 'bot', ttl: '1s' });
+  assert.equal(await page.locator('.outcome code').count(), 0);
+  await tokens.getByLabel('Time to live').fill('1s');
+  await create('short', 'bot');
   await tokens.getByText(/^short of bot, created .*, expired /).waitFor();
+  await page.locator('.outcome code').waitFor({ state: 'detached' });
   await press(page, 'Sign out');
   await press(page, 'Use a token');
   await page.getByLabel('Token').fill(` ${token} `);
@@ -189,4 +208,36 @@ test('a form runs once, and tells a lost answer from a refusal wherever the user
     await press(page, 'Dismiss');
   }
   assert.equal(sent, cases.length);
+});
+
+test('a change is refused if another administrator has outdated its question', { skip }, async (t) => {
+  const { page, rights, answers, roles } = await openUsers(t);
+  await rights.post('roles', { name: 'shared' });
+  await roles.getByText('shared', { exact: true }).click();
+  const changeFirst = (change) => {
+    // Between the question and the write, and unseen by the page's reads.
+    const isBusy = () => page.locator('[aria-busy=true]').count();
+    return page.route('**/auth/{users,roles}', async (route) => {
+      if ((await isBusy()) > 0) await change();
+      await route.continue();
+    });
+  };
+  const once = (run, done) => () => (done ??= run());
+  await changeFirst(once(() => rights.post('roles/shared/grant', { access: 'write', prefix: 'b/' })));
+  await roles.getByLabel('Prefix', { exact: true }).fill('b/');
+  await press(page, 'Grant');
+  await roles.getByText('Somebody else has changed this role').waitFor();
+  await roles.getByText('write prefix b/ in default', { exact: true }).last().waitFor();
+  await changeFirst(once(() => rights.post('users', { name: 'new', roles: ['shared'] })));
+  await press(page, 'Delete role');
+  await page.locator('.outcome.refused').getByText('Somebody else has changed this role').waitFor();
+  await roles.getByText('shared', { exact: true }).click();
+  await roles.getByText('anonymous', { exact: true }).click();
+  answers.yes = false;
+  await roles.getByLabel('Right').selectOption('observe');
+  await press(page, 'Grant');
+  assert.deepEqual(answers.asked, [
+    'Delete the role shared? No user has it.',
+    'Give “observe” to everybody who can reach a node, without a password?',
+  ]);
 });

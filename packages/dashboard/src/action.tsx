@@ -2,7 +2,7 @@
  * Every change that a user asks for runs through here: once, and with an outcome that is shown wherever the user is by
  * then. The time limit is that of its requests.
  */
-import type { ButtonHTMLAttributes, JSX } from 'preact';
+import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { mayHaveHappened, messageOf } from './request.js';
 
@@ -17,7 +17,7 @@ export interface Action {
 
 /** Unlike a plain text, it is shown until the user dismisses it. */
 export interface Done {
-  readonly text: string;
+  readonly text: ComponentChildren;
   readonly undo?: Action | undefined;
 }
 
@@ -46,6 +46,7 @@ const running = new Set<string>();
 const outcomes = new Map<string, Outcome>();
 const listeners = new Set<() => void>();
 let ended = 0;
+let lastTitle = '';
 let clickPause: ReturnType<typeof setTimeout> | undefined;
 
 /**
@@ -55,6 +56,7 @@ let clickPause: ReturnType<typeof setTimeout> | undefined;
 export async function act({ title, question, run }: Action, showProblem?: (text: string) => boolean): Promise<void> {
   if (running.has(title) || (question !== undefined && !confirm(question))) return;
   running.add(title);
+  lastTitle = title;
   for (const [earlier, outcome] of outcomes) if (earlier === title || outcome.isBrief) outcomes.delete(earlier);
   pauseClicks();
   try {
@@ -139,8 +141,9 @@ export function ActionButton({ title, question, run, ...button }: ButtonProps): 
     };
   }, [button.disabled]);
   const onClick = (event: MouseEvent): void => {
-    // A click by the keyboard has no detail.
-    if (isRunning || (clickPause !== undefined && event.detail > 0)) event.preventDefault();
+    // A click by the keyboard has no detail, and cannot hit another button by mistake.
+    const isSecond = clickPause !== undefined && (event.detail > 0 || (run !== undefined && title === lastTitle));
+    if (isRunning || isSecond) event.preventDefault();
     else if (run !== undefined) void act({ title, question, run });
   };
   // A button with `disabled` would lose the focus.
@@ -148,12 +151,12 @@ export function ActionButton({ title, question, run, ...button }: ButtonProps): 
   return <button ref={element} type={run ? 'button' : 'submit'} {...button} {...state} onClick={onClick} />;
 }
 
-/** Stays at the edge of the screen, on every page. */
+/** Stays at the edge of the screen, on every page. The newest comes first. */
 export function Outcomes(): JSX.Element {
   useActions();
   return (
     <div class="outcomes" aria-live="polite">
-      {[...outcomes].map(([title, { kind, text, undo }]) => (
+      {[...outcomes].reverse().map(([title, { kind, text, undo }]) => (
         <div key={title} class={`outcome ${kind}`} role={kind === 'done' ? 'status' : 'alert'}>
           <p>{text}</p>
           {undo && (
@@ -176,7 +179,7 @@ function show(title: string, outcome: Outcome): void {
   if (outcome.isBrief) setTimeout(() => outcomes.get(title) === outcome && dismiss(title), DONE_SHOWN_MS);
 }
 
-function dismiss(title: string): void {
+export function dismiss(title: string): void {
   outcomes.delete(title);
   notify();
 }

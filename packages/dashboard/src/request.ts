@@ -11,7 +11,7 @@ export class RequestError extends Error {
   readonly mayHaveHappened: boolean;
 
   constructor(status: number, { code, message, field, allowed, mayHaveHappened = false }: ErrorBody) {
-    super(allowed === undefined ? message : `${message}. Allowed: ${allowed}`);
+    super(allowed === undefined || message.includes(allowed) ? message : `${message}. Allowed: ${allowed}`);
     this.status = status;
     this.code = code;
     this.field = field;

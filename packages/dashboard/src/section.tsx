@@ -12,6 +12,8 @@ export const POLL_MS = 2_000;
 const PAUSE_FACTOR = 4;
 /** But it lasts at most this many usual pauses, because the read may only have waited for an election. */
 const PAUSES_MAX = 15;
+/** A read that takes longer marks what is shown. */
+const SLOW_MS = 8_000;
 /** Longer values are cut. */
 export const TEXT_CHARS = 120;
 
@@ -61,6 +63,10 @@ export function usePolled<T>(
     /** Resolves with the pause before the next read. */
     const readOnce = async (): Promise<number> => {
       const startMs = performance.now();
+      const slow = setTimeout(
+        () => signal.aborted || setProblem('This is not up to date: the node is slow to answer.'),
+        SLOW_MS,
+      );
       try {
         known = await latest.current(known, signal);
         signal.throwIfAborted();
@@ -70,6 +76,8 @@ export function usePolled<T>(
       } catch (error) {
         if (!signal.aborted) setProblem(`This is not up to date: ${messageOf(error)}. Trying again …`);
         return everyMs;
+      } finally {
+        clearTimeout(slow);
       }
     };
     const poll = async (): Promise<void> => {

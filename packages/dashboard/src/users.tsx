@@ -1,7 +1,7 @@
 /** The Users page, on which root manages users, roles and named tokens, and others change their password. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { ActionButton } from './action.js';
+import { ActionButton, dismiss, type Done } from './action.js';
 import { Field, Form, type Values } from './form.js';
 import { count, dateAndTime } from './format.js';
 import { showKey } from './key.js';
@@ -16,8 +16,6 @@ const ROWS_MAX = 50;
 const NAMES_MAX = 10;
 
 interface Rights {
-  /** When the read began. */
-  readonly atMs: number;
   readonly users: readonly {
     readonly name: string;
     readonly roles: readonly string[];
@@ -42,16 +40,36 @@ interface Props {
   readonly rights: Rights;
 }
 
-/** Sends a change below `/auth/`. Without a body, it deletes. */
-async function change(path: string, body?: object): Promise<void> {
+/** Sends a change below `/auth/`. Without a body, it deletes. Returns `done`. */
+async function change(done: string, path: string, body?: object): Promise<string> {
   await send(body === undefined ? 'DELETE' : 'POST', `/auth/${path}`, body);
+  return done;
 }
 
+/** A question is asked with the last read, which another administrator may have outdated. */
+async function requireCurrent(rights: Rights, questionOf: (rights: Rights) => string | undefined): Promise<void> {
+  if (questionOf(await readRights()) !== questionOf(rights))
+    throw new Error('Somebody else has changed this role, so nothing was done. Check it, and try again.');
+}
+
+const CREATE_TOKEN = 'Create token';
+/** The token whose secret is in the outcome of that action. */
+let offered: { readonly name: string; readonly user: string; createdAt?: string | undefined } | undefined;
+
 async function readRights(): Promise<Rights> {
-  const atMs = performance.now();
+  const known = offered;
   const read = (name: keyof Rights): Promise<Rights> => requestJson(`/auth/${name}`);
   const [{ users }, { roles }, { tokens }] = await Promise.all([read('users'), read('roles'), read('tokens')]);
-  return { atMs, users, roles, tokens };
+  if (known !== undefined && known === offered) {
+    const listed = tokens.find(({ name, user }) => name === known.name && user === known.user);
+    known.createdAt ??= listed?.createdAt;
+    if (listed === undefined || listed.createdAt !== known.createdAt || hasExpired(listed)) dismiss(CREATE_TOKEN);
+  }
+  return { users, roles, tokens };
+}
+
+function hasExpired({ expiresAt }: Rights['tokens'][number]): boolean {
+  return expiresAt !== undefined && Date.parse(expiresAt) <= Date.now();
 }
 
 export function Users(): JSX.Element {
@@ -91,7 +109,11 @@ function AllRights(): JSX.Element {
 
 function UserList({ rights }: Props): JSX.Element {
   const add = ({ name, role, ...values }: Values) =>
-    change('users', { name, password: passwordIn(values), roles: role === undefined ? [] : [role] });
+    change(`Added the user ${name}.`, 'users', {
+      name,
+      password: passwordIn(values),
+      roles: role === undefined ? [] : [role],
+    });
   const row = ({ name, roles, hasPassword }: Rights['users'][number]): JSX.Element => {
     const path = `users/${encodeURIComponent(name)}`;
     return (
@@ -105,7 +127,11 @@ function UserList({ rights }: Props): JSX.Element {
             body={{ role }}
           />
         ))}
-        <Form action="Give role" title={`Give ${name} a role`} run={(values) => change(`${path}/grant`, values)}>
+        <Form
+          action="Give role"
+          title={`Give ${name} a role`}
+          run={(values) => change(`Gave ${name} the role ${values['role']}.`, `${path}/grant`, values)}
+        >
           <Field label="Role" name="role" list="roles" required />
         </Form>
         <PasswordForm user={name} />
@@ -159,9 +185,14 @@ function RoleList({ rights }: Props): JSX.Element {
             body={right}
           />
         ))}
-        <GrantForm role={{ name, ...role }} path={`${path}/grant`} />
+        <GrantForm rights={rights} role={name} path={`${path}/grant`} />
         {name !== 'anonymous' && (
-          <Remove title={`Delete the role ${name}`} loss={lossOf(name, rights)} path={path}>
+          <Remove
+            title={`Delete the role ${name}`}
+            loss={lossOf(name, rights)}
+            check={() => requireCurrent(rights, (each) => lossOf(name, each))}
+            path={path}
+          >
             Delete role
           </Remove>
         )}
@@ -170,7 +201,7 @@ function RoleList({ rights }: Props): JSX.Element {
   };
   return (
     <List title="Roles" items={rights.roles} row={row}>
-      <Form action="Add role" run={(values) => change('roles', values)}>
+      <Form action="Add role" run={(values) => change(`Added the role ${values['name']}.`, 'roles', values)}>
         <Field label="Name" name="name" required />
       </Form>
     </List>
@@ -178,28 +209,35 @@ function RoleList({ rights }: Props): JSX.Element {
 }
 
 function lossOf(role: string, { users }: Rights): string {
-  const names = users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name);
+  const names = users.filter(({ roles }) => roles.includes(role)).map(({ name }) => showKey({ key: name }));
   const more = names.length > NAMES_MAX ? ` and ${count(names.length - NAMES_MAX)} more` : '';
   return names.length === 0
     ? 'No user has it.'
     : `These users lose it: ${names.slice(0, NAMES_MAX).join(', ')}${more}.`;
 }
 
-function GrantForm({ role, path }: { readonly role: Role; readonly path: string }): JSX.Element {
+function GrantForm({ rights, role, path }: Props & { readonly role: string; readonly path: string }): JSX.Element {
   const [right, setRight] = useState('read');
   const [keys, setKeys] = useState('prefix');
   const isAbility = abilities.some((ability) => ability === right);
   const grantOf = (values: Values) => ({ keyspace: 'default', ...(keys === 'all keys' && { prefix: '' }), ...values });
   const idOf = (grant: Omit<Grant, 'access'>): string => JSON.stringify([grant.keyspace, boundsOfGrant(grant)]);
-  const question = (values: Values): string | undefined => {
-    const old = role.grants.find((grant) => idOf(grant) === idOf(grantOf(values)));
-    if (isAbility || old === undefined || old.access === right) return undefined;
+  const question = (values: Values, { roles } = rights): string | undefined => {
+    const old = roles.find(({ name }) => name === role)?.grants.find((grant) => idOf(grant) === idOf(grantOf(values)));
+    if (isAbility || old === undefined || old.access === right)
+      return role === 'anonymous'
+        ? `Give “${right}” to everybody who can reach a node, without a password?`
+        : undefined;
     const both = [old.access, right].includes('readwrite') ? '' : ' To give both, cancel, and choose readwrite.';
-    return `${role.name} has “${old.access}” on ${showKeysOf(old)}. Replace that with “${right}”?${both}`;
+    return `${role} has “${old.access}” on ${showKeysOf(old)}. Replace that with “${right}”?${both}`;
   };
-  const run = (values: Values) => change(path, isAbility ? { ability: right } : { access: right, ...grantOf(values) });
+  const run = async (values: Values): Promise<string> => {
+    await requireCurrent(rights, (each) => question(values, each));
+    const body = isAbility ? { ability: right } : { access: right, ...grantOf(values) };
+    return change(`Granted “${right}” to ${role}.`, path, body);
+  };
   return (
-    <Form action="Grant" title={`Grant ${role.name} a right`} question={question} run={run}>
+    <Form action="Grant" title={`Grant ${role} a right`} question={question} run={run}>
       <Choice label="Right" options={['read', 'write', 'readwrite', ...abilities]} value={right} onChange={setRight} />
       {!isAbility && (
         <>
@@ -215,37 +253,31 @@ function GrantForm({ role, path }: { readonly role: Role; readonly path: string 
   );
 }
 
+async function createToken({ ttl, ...values }: Values): Promise<Done> {
+  offered = undefined;
+  const body = { ...values, ttl: ttl?.trim().replace(/^never$/i, '') || undefined };
+  const { name, user, token } = await (await send('POST', '/auth/tokens', body)).json();
+  offered = { name, user };
+  return { text: [`Copy the token ${name} of ${user} now. It is not shown again: `, <code key="token">{token}</code>] };
+}
+
 function TokenList({ rights }: Props): JSX.Element {
-  const [created, setCreated] = useState<Readonly<Record<'name' | 'user' | 'token', string> & { atMs: number }>>();
-  const create = async (values: Values): Promise<string> => {
-    setCreated(undefined);
-    const answer = await (await send('POST', '/auth/tokens', values)).json();
-    setCreated({ ...answer, atMs: performance.now() });
-    return `Created the token ${answer.name} of ${answer.user}.`;
-  };
-  const isOffered =
-    created !== undefined &&
-    (rights.atMs < created.atMs ||
-      rights.tokens.some(({ name, user }) => name === created.name && user === created.user));
-  const row = ({ name, user, createdAt, expiresAt }: Rights['tokens'][number]): JSX.Element => {
+  const row = (token: Rights['tokens'][number]): JSX.Element => {
+    const { name, user, createdAt, expiresAt } = token;
     const path = `tokens/${encodeURIComponent(name)}?user=${encodeURIComponent(user)}`;
-    const endMs = expiresAt === undefined ? undefined : Date.parse(expiresAt);
-    const end = endMs === undefined ? '' : `, ${endMs > Date.now() ? 'valid until' : 'expired'} ${dateAndTime(endMs)}`;
+    const end = expiresAt
+      ? `, ${hasExpired(token) ? 'expired' : 'valid until'} ${dateAndTime(Date.parse(expiresAt))}`
+      : '';
     const text = `${name} of ${user}, created ${dateAndTime(Date.parse(createdAt))}${end}`;
     return <Removable key={path} text={text} title={`Revoke the token ${name} of ${user}`} path={path} />;
   };
   return (
     <List title="Tokens" items={rights.tokens} row={row}>
-      <Form action="Create token" run={create}>
+      <Form action={CREATE_TOKEN} run={createToken}>
         <Field label="Name" name="name" required />
         <Field label="User" name="user" required />
-        <Field label="Time to live" name="ttl" placeholder="90d, or empty" />
+        <Field label="Time to live" name="ttl" placeholder="never, or such as 90d" />
       </Form>
-      {isOffered && (
-        <p class="conflict" role="status">
-          Copy the token {created.name} of {created.user} now. It is not shown again: <code>{created.token}</code>
-        </p>
-      )}
     </List>
   );
 }
@@ -304,6 +336,8 @@ interface RemoveProps {
   readonly title: string;
   /** What the question says besides. */
   readonly loss?: string;
+  /** Throws if that is no longer true. */
+  readonly check?: () => Promise<void>;
   readonly path: string;
   readonly body?: object;
 }
@@ -311,6 +345,7 @@ interface RemoveProps {
 function Remove({
   title,
   loss = '',
+  check,
   path,
   body,
   ...button
@@ -320,7 +355,7 @@ function Remove({
       class="destructive"
       title={title}
       question={`${title}? ${loss}`.trim()}
-      run={() => change(path, body)}
+      run={() => Promise.resolve(check?.()).then(() => change(`“${title}” is done.`, path, body))}
       {...button}
     />
   );
