@@ -144,6 +144,8 @@ test('exit 2: an invalid transaction is refused before anything is sent', async 
     [['no/such/file'], /cannot read no\/such\/file/],
     [['--if', 'a', '--then', 'get a'], /a comparison looks like/],
     [['--if', 'a <= 1', '--then', 'get a'], /a comparison looks like/],
+    [['--if', 'version(x(1)/a) = 1', '--then', 'get a'], /parentheses as in JSON/],
+    [['--if', 'version(a b) = 1', '--then', 'get a'], /spaces, quotes or parentheses as in JSON/],
     [['--if', 'size(a) = 1', '--then', 'get a'], /a comparison looks like/],
     [['--if', 'version(a) = x', '--then', 'get a'], /version must be compared with a whole number/],
     [['--then', 'incr a'], /a request must be put KEY VALUE/],

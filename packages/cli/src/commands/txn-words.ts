@@ -86,8 +86,11 @@ export function readComparison(given: string): TxnEntry {
   const [, name = 'value', of, plain, operator = '', operand = ''] = comparison.exec(text) ?? [];
   const key = of ?? plain;
   const target = targets.get(name);
-  if (key === undefined || target === undefined) {
-    throw wrong(text, "a comparison looks like 'stock = 42', 'lock absent', 'lock exists' or 'modRevision(stock) < 7'");
+  // `version(x(1)) = 2` would compare the value of a key named `version(x(1))`.
+  const isAmbiguous = targets.has(/^(\w+)\(.*\)$/.exec(plain ?? '')?.[1] ?? '');
+  if (key === undefined || target === undefined || isAmbiguous) {
+    const forms = "a comparison looks like 'stock = 42', 'lock absent', 'lock exists' or 'modRevision(stock) < 7'";
+    throw wrong(text, `${forms}; write a key with spaces, quotes or parentheses as in JSON: 'version("a (1)") = 2'`);
   }
   // Only a comparison in the form of etcdctl has Go's raw strings.
   const read = (part: string): Buffer =>
