@@ -59,6 +59,9 @@ test('coordination shows who holds, waits and leads, also below a prefix', { ski
   await page.getByRole('region', { name: 'Leases' }).getByRole('cell', { name: lease, exact: true }).waitFor();
   assert.equal(await page.getByText('hidden').count(), 0);
   await checkLooks(page, 'coordination');
+  await page.setViewportSize({ width: 375, height: 900 });
+  const waiter = await rowOf(page, lock).getByRole('link').last().boundingBox();
+  assert.ok(waiter.width > 80 && waiter.x + waiter.width <= 375, JSON.stringify(waiter));
   await page.getByRole('link', { name: 'é/', exact: true }).click();
   await page.getByRole('cell', { name: 'work', exact: true }).waitFor();
   for (const held of [nested, ...shared, ...moved]) await held.release();
@@ -167,22 +170,28 @@ test('on a phone, Release acts once on a double click, and says when its outcome
 
 test("the manual's commands free a lock", { skip }, async (t) => {
   const manual = readFileSync(new URL('../../docs/recipes.md', import.meta.url), 'utf8');
-  const [, list, shardedList] = /^kvorum ls (\S+) --json +# .*'(.+)'$/m.exec(manual);
-  const [, comparison, request] = /^kvorum txn --if '(.+)' --then '(.+)'$/m.exec(manual);
+  const [, list, shardedList] = /^kvorum ls '(\S+)' --json +# .*'(.+)'$/m.exec(manual);
+  const [, flag] = /^kvorum del 'KEY' (\S+) MOD_REVISION$/m.exec(manual);
   await node.cluster.keyspaces.create('manual', { shards: 2 });
-  for (const [keyspace, prefix] of [
-    ['default', list],
-    ['manual', shardedList],
+  for (const [keyspace, below, folder, name] of [
+    ['default', '', list, 'nightly-report'],
+    ['default', 'app/', list, 'ü"q x(1)'],
+    ['manual', 'app/', shardedList, 'a b'],
   ]) {
     const kvorum = (...words) => run([...words, '--keyspace', keyspace, '-e', node.clientAddress]);
-    await (await program(t)).keyspace(keyspace).lock('nightly-report');
-    const { key, createRevision } = JSON.parse((await kvorum('ls', prefix, '--json')).out.split('\n')[0]);
-    const waiting = (await program(t)).keyspace(keyspace).lock('nightly-report');
-    const filled = (text) => text.replace('KEY', key).replace('REVISION', createRevision);
-    const free = async () => (await kvorum('txn', '--if', filled(comparison), '--then', filled(request))).code;
+    const lock = async (named) => (await program(t)).keyspace(keyspace).prefix(below).lock(named);
+    const prefix = below + folder.replace('nightly-report', name);
+    const nested = await lock(`${prefix.split('/').at(-2)}/nested`);
+    await lock(name);
+    const listed = (await kvorum('ls', prefix, '--json')).out.trim().split('\n');
+    const { key, modRevision } = listed
+      .map((row) => JSON.parse(row))
+      .find(({ key }) => !key.includes('/', prefix.length));
+    const waiting = lock(name);
+    const free = async () => (await kvorum('del', key, flag, String(modRevision))).code;
     assert.equal(await free(), 0);
     const { token } = await waiting;
-    assert.deepEqual([await free(), await tokensOf(node.keyspace(keyspace), prefix)], [1, [token]]);
+    assert.deepEqual([await free(), await tokensOf(node.keyspace(keyspace), prefix)], [1, [nested.token, token]]);
   }
 });
 

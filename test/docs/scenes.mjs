@@ -287,8 +287,8 @@ async function leaseAndLock(here, { line }) {
 
 async function freeLock(here, { line }) {
   await here.open("kvorum lock nightly-report -- sh -c 'echo stuck; read line'", /stuck/);
-  const { key, createRevision } = JSON.parse(await here.run(line('recipes: kvorum ls')));
-  await here.run(line('recipes: kvorum txn').replaceAll('KEY', key).replace('REVISION', createRevision));
+  const { key, modRevision } = JSON.parse(await here.run(line('recipes: kvorum ls')));
+  await here.run(line('recipes: kvorum del').replace('KEY', key).replace('MOD_REVISION', modRevision));
   assert.equal(await here.run('kvorum ls locks/nightly-report/ --count'), '0');
 }
 
