@@ -110,6 +110,35 @@ for (const { name, state, title, after } of buttons) {
   });
 }
 
+test('a button leaves a job that has taken over the id of the one that was shown', { skip }, async (t) => {
+  const { page, queue } = await openWork(t, 'delayed');
+  const replace = (id) => queue.add('new', { id, delay: '1h', replace: true });
+  const addAgain = (id) => queue.remove(id).then(() => queue.add('new', { id, delay: '1h' }));
+  const refuses = async (name, id, change) => {
+    await onNextWrite(page, (route) => change(id).then(() => route.continue()));
+    await jobs(page).filter({ hasText: id }).getByRole('button', { name }).click();
+    await outcome(page, 'refused', `“${name}: ${id} of work in shop” failed: the job has changed`).waitFor();
+    const { state, value } = await queue.get(id);
+    return [state, value];
+  };
+  assert.deepEqual(await refuses('Delete', 'l0', replace), ['delayed', 'new']);
+  assert.deepEqual(await refuses('Delete', 'l1', addAgain), ['delayed', 'new']);
+  assert.deepEqual(await refuses('Run now', 'l2', replace), ['delayed', 'new']);
+  await addDead(queue, ['g0'], { group: 'ann' });
+  await page.getByRole('link', { name: 'Dead letters' }).click();
+  const dieAgain = (id) => queue.remove(id).then(() => addDead(queue, [id], { group: 'ann' }));
+  assert.deepEqual(await refuses('Retry', 'g0', dieAgain), ['dead', 'g0']);
+});
+
+test('Delete removes a job that waits behind another of its group', { skip }, async (t) => {
+  const { page, queue } = await openWork(t, 'delayed');
+  await queue.addMany(['g0', 'g1'], { id: String, group: 'a:b' });
+  await page.getByRole('link', { name: 'Waiting' }).click();
+  await jobs(page).filter({ hasText: 'g1' }).getByRole('button', { name: 'Delete' }).click();
+  await outcome(page, 'done', 'Deleted g1').waitFor();
+  assert.equal((await queue.counts()).waiting, 1);
+});
+
 test('a click misses a row that somebody else has just moved under the pointer', { skip }, async (t) => {
   const { page, queue } = await openWork(t, 'dead');
   await button(page, 'Retry').click({ trial: true });
@@ -138,7 +167,10 @@ test('Retry all says how many it has retried before it failed', { skip }, async 
     await page.route('**/txn', fail, { times: 1 });
     await page.route('**/txn', (route) => route.continue(), { times: 1 });
     await press(page, 'Retry all');
-    const [, retried] = /at least (\d+) dead letters were retried/.exec(await outcome(page, kind).textContent());
+    const told =
+      /midway\. It has retried (\d+) dead letters(, perhaps more)?\. The cause: (not now|\S+ does not answer)\.$/;
+    const [, retried, more] = told.exec(await outcome(page, kind).locator('p').textContent());
+    assert.equal(more !== undefined, kind === 'unknown');
     assert.equal((await queue.counts()).dead, dead - retried);
   }
 });
@@ -294,5 +326,7 @@ test('Clear says how many it has deleted before it failed', { skip }, async (t) 
   page.once('dialog', (dialog) => dialog.accept());
   await press(page, 'Clear');
   const text = await outcome(page, 'unknown').textContent();
-  assert.match(text, new RegExp(`at least ${300 - (await queue.counts()).waiting} waiting jobs were deleted`));
+  const deleted = 300 - (await queue.counts()).waiting;
+  assert.match(text, new RegExp(`midway. It has deleted ${deleted} waiting jobs, perhaps more. The cause: .*ann`));
+  assert.doesNotMatch(text, /repeat the call/);
 });

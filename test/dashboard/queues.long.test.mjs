@@ -184,7 +184,10 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
     await press(page, 'Clear');
     await page.getByText(`Deleted ${deleted} of up/loads? below é &?/ in steer.`).waitFor();
   }
-  assert.equal(questions[0], 'Delete all waiting jobs (now 2) of up/loads? below é &?/ in steer for good?');
+  assert.equal(
+    questions[0],
+    'Delete all waiting jobs (now 2) of up/loads? below é &?/ in steer for good? That includes those that arrive until you confirm.',
+  );
   assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 1, dead: 0 });
   assert.equal((await other.counts()).waiting, 1);
   await running.done();
@@ -243,7 +246,8 @@ test('Delete cancels one job after a question, unless a worker was quicker', { s
     await route.continue();
   });
   await remove('stays');
-  await page.getByRole('alert').getByText('the other job for this id was deleted').waitFor();
+  await page.getByRole('alert').getByText('a worker holds the job "stays"').waitFor();
+  assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 2, dead: 0 });
 });
 
 test('a queue opens on a state that has jobs, and stays there', { skip }, async (t) => {
@@ -413,8 +417,12 @@ test('the overview names a keyspace whose dead letters it cannot count', { skip 
   await (await keyspace(t, 'away')).queue('work').add(1);
   const page = await open(t);
   await page.getByRole('heading', { name: 'No dead letters', exact: true }).waitFor();
-  await page.route('**/ks/away/kv/**', (route) => route.fulfill(noQuorum));
+  const { promise: seen, resolve } = Promise.withResolvers();
+  await page.route('**/ks/away/kv/**', (route) => seen.then(() => route.fulfill(noQuorum)));
   await page.reload();
+  await page.getByText('Searching for dead letters').waitFor();
+  resolve();
+  await page.getByRole('heading', { name: 'An unknown number of dead letters' }).waitFor();
   await page.getByText('Not all are counted in the keyspace away: no quorum').waitFor();
 });
 

@@ -26,7 +26,7 @@ interface Letters {
   readonly prefixes: ReadonlyMap<string, Prefixes>;
 }
 
-/** Shows nothing in a cluster without queues. */
+/** After its search, it shows nothing in a cluster without queues. */
 export function DeadLetters({ keyspaces }: { readonly keyspaces: readonly KeyspaceInfo[] }): JSX.Element | null {
   const me = useMe();
   const searched = keyspaces.filter((each) => mayHaveQueues(each) && maySeeRecipes(me, each.name));
@@ -35,12 +35,13 @@ export function DeadLetters({ keyspaces }: { readonly keyspaces: readonly Keyspa
     searched.length,
     EVERY_MS,
   );
+  if (letters === undefined && searched.length > 0) return <p class="panel quiet">Searching for dead letters …</p>;
   if (letters === undefined || (!letters.hasQueues && letters.gaps.size === 0)) return null;
   const { queues, gaps, prefixes } = letters;
   const total = queues.reduce((sum, { dead }) => sum + dead, 0);
   const skipped = [...prefixes].flatMap(([keyspace, { isIncomplete }]) => (isIncomplete ? keyspace : []));
   const isComplete = gaps.size === 0 && skipped.length === 0;
-  const none = isComplete ? 'No dead letters' : 'No dead letters found';
+  const none = gaps.size > 0 ? 'An unknown number of dead letters' : `No dead letters${isComplete ? '' : ' found'}`;
   return (
     <section class="panel coordination queues" aria-label="Dead letters">
       <h2 class={total > 0 ? 'danger' : ''}>

@@ -182,7 +182,7 @@ function Buttons({ queue, job: { id, state, value }, rows, at }: JobItemProps): 
     if (await changeLetter(queue, value.keys, rows, writesOf)) return `${done} ${shown}.`;
     throw new Error('the dead letter has changed or is gone, so nothing was done');
   };
-  const cancel = (): Promise<string> => cancelJob(queue, id).then(() => `Deleted ${shown}.`);
+  const cancel = (): Promise<string> => cancelJob(queue, value.keys).then(() => `Deleted ${shown}.`);
   const button = (label: string, run: () => Promise<string>, question?: string): JSX.Element => (
     <ActionButton title={`${label}: ${shown}`} question={question} run={run} class={question && 'destructive'}>
       {label}
@@ -190,7 +190,8 @@ function Buttons({ queue, job: { id, state, value }, rows, at }: JobItemProps): 
   );
   return (
     <span ref={element} class="buttons">
-      {state === 'delayed' && button('Run now', () => runNow(queue, id).then(() => `The job ${shown} is due now.`))}
+      {state === 'delayed' &&
+        button('Run now', () => runNow(queue, value.keys).then(() => `The job ${shown} is due now.`))}
       {state === 'dead' && button('Retry', change('Retried', retryWrites))}
       {state === 'dead'
         ? button('Delete', change('Deleted', deleteWrites), `Delete the dead letter ${shown}?`)

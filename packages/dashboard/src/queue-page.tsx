@@ -5,7 +5,7 @@ import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import type { JSX, RenderableProps } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { ActionButton } from './action.js';
+import { ActionButton, Unfinished } from './action.js';
 import { FigureList } from './figures.js';
 import { count, counted, duration } from './format.js';
 import { showKey } from './key.js';
@@ -14,6 +14,7 @@ import { hashOfJob, hashOfQueue, hashOfRecipes, jobIdOf } from './place.js';
 import { callOf, type Queue } from './queue-calls.js';
 import { JobById, Jobs, Repeating } from './queue-jobs.js';
 import { showFullName, showName } from './recipes.js';
+import { messageOf, RequestError } from './request.js';
 import { usePolled } from './section.js';
 import {
   clearState,
@@ -33,6 +34,10 @@ export const stateTitles = {
   dead: 'Dead letters',
   repeating: 'Repeating',
 } as const;
+
+const LATE_ARRIVALS = 'That includes those that arrive until you confirm.';
+/** What the node says if Clear fails midway. */
+const PARTLY_CLEARED = /^at least (\d+) .*? The step that failed: (.*)/s;
 
 interface Props {
   readonly queue: Queue;
@@ -68,8 +73,11 @@ function ReadableQueue({ queue, state }: Props): JSX.Element {
   const pause = (isPaused: boolean) => (): Promise<string> =>
     setPaused(queue, isPaused).then(() => `${toggle}d ${name}.`);
   const retryAll = async (): Promise<string> => {
-    const retried = await retryAllLetters(callOf(queue), (id) => retryInGroup(queue, id));
-    return `Retried ${counted(retried, 'dead letter')} of ${name}.`;
+    const done = { letters: 0 };
+    await retryAllLetters(callOf(queue), (id) => retryInGroup(queue, { id }), done).catch((error: unknown) => {
+      throw done.letters > 0 ? new Unfinished(`It has retried ${counted(done.letters, 'dead letter')}`, error) : error;
+    });
+    return `Retried ${counted(done.letters, 'dead letter')} of ${name}.`;
   };
   const figures = {
     ...Object.fromEntries(jobStates.map((each) => [stateTitles[each], summary !== undefined && count(summary[each])])),
@@ -90,7 +98,7 @@ function ReadableQueue({ queue, state }: Props): JSX.Element {
           {summary && mayChange && (
             <ActionButton
               title={`Retry all of ${name}`}
-              question={`Retry ${counted(summary.dead, 'dead letter')} of ${name}?`}
+              question={`Retry all dead letters (now ${count(summary.dead)}) of ${name}? ${LATE_ARRIVALS}`}
               run={retryAll}
               disabled={summary.dead === 0}
             >
@@ -184,9 +192,15 @@ interface ClearProps {
 function Clear({ queue, state, jobs }: ClearProps): JSX.Element {
   const noun = state === 'dead' ? 'dead letter' : `${state} job`;
   const name = showFullName(queue, queue.name);
-  const question = `Delete all ${noun}s (now ${count(jobs)}) of ${name} for good?`;
+  const question = `Delete all ${noun}s (now ${count(jobs)}) of ${name} for good? ${LATE_ARRIVALS}`;
+  const fail = (error: unknown): never => {
+    const [, deleted, message] = PARTLY_CLEARED.exec(messageOf(error)) ?? [];
+    if (message === undefined || !(error instanceof RequestError)) throw error;
+    const step = new RequestError(error.status, { code: error.code, message, mayHaveHappened: true });
+    throw new Unfinished(`It has deleted ${counted(Number(deleted), noun)}`, step);
+  };
   const clear = async (): Promise<string> =>
-    `Deleted ${counted(await clearState(queue, state, jobs), noun)} of ${name}.`;
+    `Deleted ${counted(await clearState(queue, state, jobs).catch(fail), noun)} of ${name}.`;
   return (
     <ActionButton
       title={`Clear the ${noun}s of ${name}`}

@@ -167,14 +167,14 @@ export async function clearState(queue: Queue, state: ClearState, jobs: number):
   return (await response.json()).deleted;
 }
 
-export async function runNow(queue: Queue, id: string): Promise<void> {
-  await send('POST', `${routeOf(queue, 'run-now')}&id=${encodeURIComponent(id)}`);
+export async function runNow(queue: Queue, keys: JobKeys): Promise<void> {
+  await send('POST', routeOf(queue, 'run-now') + jobQuery(keys));
 }
 
 /** False if no dead letter has this id. A node does this, because it needs nested transactions. */
-export async function retryInGroup(queue: Queue, id: string): Promise<boolean> {
+export async function retryInGroup(queue: Queue, job: Pick<JobKeys, 'id'>): Promise<boolean> {
   try {
-    await send('POST', `${routeOf(queue, 'retry')}&id=${encodeURIComponent(id)}`);
+    await send('POST', routeOf(queue, 'retry') + jobQuery(job));
     return true;
   } catch (error) {
     if (error instanceof RequestError && error.code === 'JOB_NOT_FOUND') return false;
@@ -182,8 +182,15 @@ export async function retryInGroup(queue: Queue, id: string): Promise<boolean> {
   }
 }
 
-export async function cancelJob(queue: Queue, id: string): Promise<void> {
-  await send('DELETE', `${routeOf(queue, 'job', 'remove')}&id=${encodeURIComponent(id)}`);
+export async function cancelJob(queue: Queue, keys: JobKeys): Promise<void> {
+  await send('DELETE', routeOf(queue, 'job', 'remove') + jobQuery(keys));
+}
+
+/** With the position from its name, the node refuses to change another job that has the id by then. */
+function jobQuery({ id, name }: { readonly id: string; readonly name?: string }): string {
+  // A key that was written by hand may have none.
+  const position = name?.match(/^[0-9a-z]{10,}/)?.[0];
+  return `&id=${encodeURIComponent(id)}${position ? `&position=${position}` : ''}`;
 }
 
 function routeOf({ keyspace, below, name }: Queue, action: string, command = action): string {
@@ -202,7 +209,7 @@ export async function changeLetter(
   const row = rows.get(keys.dead);
   const letter = letterOf(row?.value ?? '');
   if (row === undefined || letter === undefined) return false;
-  if (keys.group !== undefined && writesOf === retryWrites) return retryInGroup(queue, keys.id);
+  if (keys.group !== undefined && writesOf === retryWrites) return retryInGroup(queue, keys);
   const writes = writesOf(keys, letter).map(({ key, value }) =>
     value === undefined ? { delete: key } : { set: key, value },
   );

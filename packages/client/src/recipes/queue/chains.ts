@@ -137,13 +137,16 @@ export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Prom
   return { ...dropped, compares: [sameLink, [pointerOf(call.prefix, successor.id), 'createRevision', created]] };
 }
 
-/** Deletes the job with this id and those that replace it, as far as no worker holds them. */
-export async function removeJob(call: QueueCall<ProducerDeps>, id: string): Promise<Removal> {
-  const removals = new Set([await removeOneJob(call, id)]);
+/**
+ * Deletes the job with this id and those that replace it, as far as no worker holds them.
+ * @param position deletes only the job at this position
+ */
+export async function removeJob(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<Removal> {
+  const removals = new Set([await removeOneJob(call, id, position)]);
   const chain = await findChain(call, id);
   if (chain !== undefined) {
     const from = chain.id === id ? 0 : chain.members.findIndex((member) => member.id === id);
-    for (const member of chain.members.slice(from)) {
+    for (const member of position === undefined ? chain.members.slice(from) : []) {
       if (member.job !== undefined && member.id !== id) removals.add(await removeOneJob(call, member.id));
     }
     // The jobs are gone. A sweep finds what is left.

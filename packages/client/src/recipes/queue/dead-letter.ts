@@ -19,6 +19,7 @@ import { readGroupEnd } from './groups.js';
 import { type JobKeys, keysOf, nameAt, nameIn } from './job-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
+import { checkPosition } from './stored-jobs.js';
 import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites, type Writes } from './stored-values.js';
 import { writeJob } from './write-job.js';
 
@@ -94,9 +95,10 @@ export async function listDeadLetters<T>({ deps, prefix, deadline }: QueueCall):
 }
 
 /** False if no dead letter has this id. */
-export async function retryLetter(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
+export async function retryLetter(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<boolean> {
   const { deps, prefix, deadline } = call;
   const { keys } = await findCurrentJob(call, id);
+  checkPosition(keys, position);
   const row = keys && (await deps.kv.get(keys.dead, deadline.step()));
   const [letter] = row === undefined ? [] : lettersIn([row], prefix);
   return letter !== undefined && retry(call, letter);
@@ -113,12 +115,16 @@ async function retry(call: QueueCall<ProducerDeps>, letter: StoredLetter): Promi
   return (await txn.commit(deadline.step())).succeeded;
 }
 
-/** @param retryInGroup retries one letter by its id. The dashboard leaves that to a node. */
+/**
+ * @param retryInGroup retries one letter by its id. The dashboard leaves that to a node.
+ * @param done counts the retried letters, also if the call fails
+ */
 export function retryAllLetters(
   call: QueueCall<QueueStore>,
   retryInGroup: (id: string) => Promise<boolean>,
+  done?: { letters: number },
 ): Promise<number> {
-  return changeAll(call, 'retried', retryWrites, () => true, retryInGroup);
+  return changeAll(call, 'retried', retryWrites, () => true, retryInGroup, done);
 }
 
 /** Checks the options, and returns the call that deletes the letters. */
@@ -139,15 +145,15 @@ async function changeAll(
   writesOf: typeof retryWrites,
   isWanted: (letter: Letter) => boolean,
   changeInGroup?: (id: string) => Promise<boolean>,
+  done = { letters: 0 },
 ): Promise<number> {
-  let changed = 0;
   const apply = async (letters: readonly StoredLetter[]): Promise<void> => {
-    if (await change(kv, letters, writesOf, deadline.step(), true)) changed += letters.length;
-    else if (letters.length > 1) await Promise.all(letters.map((letter) => apply([letter])));
+    if (await change(kv, letters, writesOf, deadline.step(), true)) done.letters += letters.length;
+    else if (letters.length > 1) throwFirstError(await Promise.allSettled(letters.map((letter) => apply([letter]))));
   };
   // Each group's letters keep their order.
   const applyInGroup = async (letters: readonly StoredLetter[], group: string | undefined): Promise<void> => {
-    for (const { keys } of letters) if (keys.group === group && (await changeInGroup?.(keys.id))) changed += 1;
+    for (const { keys } of letters) if (keys.group === group && (await changeInGroup?.(keys.id))) done.letters += 1;
   };
   const page = (start?: Uint8Array): Promise<KeyValue[]> =>
     kv.list({ prefix: queueKey(prefix, 'dead'), start, limit: PAGE_LETTERS, ...deadline.step() }).toArray();
@@ -161,15 +167,12 @@ async function changeAll(
       for (const chunk of chunksOf(others, (letter) => sizeOf(writesOf(letter.keys, letter)))) await apply(chunk);
       throwFirstError(await Promise.allSettled([...groups].map((group) => applyInGroup(letters, group))));
       const last = rows[PAGE_LETTERS - 1];
-      if (last === undefined) return changed;
+      if (last === undefined) return done.letters;
       rows = await page(keyAfter(last.key));
     }
   } catch (error) {
-    if (changed === 0 || !(error instanceof Error)) throw error;
-    const outcome = `at least ${changed} dead letters were ${verb}; repeat the call for the others`;
-    if (error instanceof ClientError) throw partlyDone(error, outcome);
-    // The dashboard's errors have another class.
-    throw new Error(`${outcome}. The step that failed: ${error.message}`, { cause: error });
+    if (done.letters === 0 || !(error instanceof ClientError)) throw error;
+    throw partlyDone(error, `at least ${done.letters} dead letters were ${verb}; repeat the call for the others`);
   }
 }
 

@@ -11,16 +11,18 @@ import { findCurrentJob } from './chains.js';
 import { type JobKeys, keysOf, nameAt, placeOf, PRIORITY_MS } from './job-keys.js';
 import { readerAt, revisionOf } from './job-lists.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+import { checkPosition } from './stored-jobs.js';
 
 /** See "Full nodes" and "The largest jobs" in `README.md`. */
 const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE']);
 
 /** False if no delayed job has this id. */
-export async function runJobNow(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
+export async function runJobNow(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<boolean> {
   const { deps, deadline } = call;
   for (let mayMove = true; ; ) {
     const revision = await revisionOf(call);
     const { keys } = await findCurrentJob(call, id, revision);
+    checkPosition(keys, position);
     const [mark] = keys ? await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1) : [];
     if (keys === undefined || mark?.expiresAtMs === undefined) return false;
     const wanted = [keys.job, keys.options, keys.tries];

@@ -2,6 +2,7 @@
  * Looks up a job by its id, and removes it unless a worker is running it. A worker could take the job between the check
  * and the deletion, so the deletion is a compare-and-swap on the key `tries`, which each take writes.
  */
+import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
 import { readAdvances, writeAdvance } from './groups.js';
@@ -32,17 +33,27 @@ export async function findJob(
   return { keys: name.includes('/') ? undefined : keysOf(prefix, name), pointer };
 }
 
+/**
+ * An id can pass to another job, but the position at the start of a job's name cannot. So a caller that has shown a job
+ * to a user gives its position, and changes no other job.
+ */
+export function checkPosition(keys: JobKeys | undefined, position: string | undefined): void {
+  if (position === undefined || keys?.name.startsWith(position) === true) return;
+  throw new ClientError('CONDITION_FAILED', 'the job has changed or is gone, so nothing was done');
+}
+
 /** Only a worker that takes the job writes both keys at once. */
 export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined): boolean {
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
 /** Leaves the jobs that replace it; see `removeJob` in `chains.ts`. */
-export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string): Promise<Removal> {
+export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<Removal> {
   const { deadline } = call;
   const { kv } = call.deps;
   for (;;) {
     const { keys, pointer } = await findJob(call, id);
+    checkPosition(keys, position);
     if (keys === undefined) return 'missing';
     // A worker that takes the job after this read writes `tries`, and so fails the comparison.
     const tries = await kv.get(keys.tries, deadline.step());

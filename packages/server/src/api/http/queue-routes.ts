@@ -35,11 +35,14 @@ import { type Route, type RouteDeps, type Row, route } from './route.js';
 
 type OpenQueue = QueueCall<ProducerDeps> & { readonly name: string };
 type QueueQuery = QueryOf<typeof queueParameters>;
+type ChangeQuery = QueryOf<typeof changeParameters>;
 
 const reading = { group: 'queue', ports: 'client', methods: ['GET', 'HEAD'], access: 'read' } as const;
 const writing = { ...reading, methods: ['POST'], access: 'write' } as const;
 const queueParameters = { prefix: parseBytes, timeout: parseTimeout };
 const jobParameters = { id: parseExactText, ...queueParameters };
+/** The dashboard sends the `position` of the job that it has shown; see `checkPosition`. */
+const changeParameters = { ...jobParameters, position: parsePosition };
 const resultParameters = { ...jobParameters, wait: parseWait };
 const clearParameters = { state: parseText, ...queueParameters };
 const addParameters = {
@@ -62,10 +65,10 @@ export const queueRoutes: readonly Route[] = [
   queueRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
   queueRoute({ ...reading, path: '/queues/{id}', parameters: queueParameters, hint: '/queues/{name}' }, describeQueue),
   queueRoute({ ...reading, path: '/queues/{id}/job', parameters: jobParameters }, describeJob),
-  queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: jobParameters }, remove),
+  queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: changeParameters }, remove),
   queueRoute({ ...reading, path: '/queues/{id}/result', parameters: resultParameters }, sendResult),
-  queueRoute({ ...writing, path: '/queues/{id}/run-now', parameters: jobParameters }, runNow),
-  queueRoute({ ...writing, path: '/queues/{id}/retry', parameters: jobParameters }, retry),
+  queueRoute({ ...writing, path: '/queues/{id}/run-now', parameters: changeParameters }, runNow),
+  queueRoute({ ...writing, path: '/queues/{id}/retry', parameters: changeParameters }, retry),
   queueRoute({ ...writing, path: '/queues/{id}/clear', parameters: clearParameters }, clear),
 ];
 
@@ -108,10 +111,10 @@ async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParamete
   return sendStored(exchange, fields, { progress, value });
 }
 
-async function remove(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+async function remove(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   const queue = await openToWrite(exchange, query, node);
-  const removal = await removeJob(queue, id);
+  const removal = await removeJob(queue, id, query.position);
   if (removal === 'removed') return answer(exchange, { id });
   if (removal === 'missing') throw noSuchJob(id);
   const mayHaveHappened = removal === 'partly';
@@ -134,18 +137,18 @@ async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParame
   return text ? sendStored(exchange, fields, { result: text }) : answer(exchange, fields, fields.done ? 200 : 202);
 }
 
-async function runNow(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+async function runNow(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
   const id = idIn(query);
-  if (!(await runJobNow(await openToWrite(exchange, query, node), id)))
+  if (!(await runJobNow(await openToWrite(exchange, query, node), id, query.position)))
     throw new KvorumError('JOB_NOT_FOUND', `there is no delayed job with the id ${JSON.stringify(id)}`, {
       field: 'id',
     });
   answer(exchange, { id });
 }
 
-async function retry(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+async function retry(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
   const id = idIn(query);
-  if (await retryLetter(await openToWrite(exchange, query, node), id)) return answer(exchange, { id });
+  if (await retryLetter(await openToWrite(exchange, query, node), id, query.position)) return answer(exchange, { id });
   throw new KvorumError('JOB_NOT_FOUND', `there is no dead letter with the id ${JSON.stringify(id)}`, { field: 'id' });
 }
 
@@ -258,6 +261,11 @@ function parseExactText(encoded: string | undefined, field: string): string {
 function parseDelay(encoded: string | undefined, field: string): string {
   const text = parseText(encoded, field);
   return `${readMsWithUnit(text) === 0 ? 0 : parseTtl(text, field)}ms`;
+}
+
+function parsePosition(encoded: string | undefined, field: string): string {
+  if (encoded !== undefined && /^[0-9a-z]{10,}$/.test(encoded)) return encoded;
+  throw invalidValue(field, encoded, "the digits and letters at the start of a job's name");
 }
 
 function parseWait(encoded: string | undefined, field: string): number {
