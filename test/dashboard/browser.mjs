@@ -129,3 +129,9 @@ export async function clickTwice(page, button, apartMs) {
   await page.clock.setSystemTime(nowMs + apartMs);
   await page.clock.resume();
 }
+
+/** Loads the page again, because the fake clock could not clear the timers that it has set before. */
+export async function installClock(page) {
+  await page.clock.install();
+  await page.reload();
+}

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { clickTwice, node, open, press, skip, useNode } from './browser.mjs';
+import { clickTwice, installClock, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -79,7 +79,7 @@ test('on a phone, no dialog is left hidden behind a key', { skip }, async (t) =>
 
 test('a double click in a dialog, or on Undo, sends one transaction', { skip }, async (t) => {
   const page = await open(t, { path: '#keys?prefix=double/' });
-  await page.clock.install();
+  await installClock(page);
   let sent = 0;
   page.on('request', (request) => (sent += Number(request.url().endsWith('/txn'))));
   const sendOnce = async (name, apartMs, inside = page.getByRole('dialog')) => {
@@ -87,7 +87,11 @@ test('a double click in a dialog, or on Undo, sends one transaction', { skip }, 
     sent = 0;
     await clickTwice(page, button, apartMs);
     await button.waitFor({ state: 'detached' });
-    assert.deepEqual([sent, await page.locator('[role=alert]:not(:empty)').count()], [1, 0], `${name} ${apartMs}`);
+    assert.deepEqual(
+      [sent, await page.locator('[role=alert]:not(:empty)').allTextContents()],
+      [1, []],
+      `${name} ${apartMs}`,
+    );
   };
   for (const apartMs of [120, 250, 300]) {
     await press(page, 'New key');
@@ -107,7 +111,7 @@ test('New key takes never, explains what it refuses, and tells its outcome after
   skip,
 }, async (t) => {
   const page = await open(t, { path: '#keys?prefix=new/' });
-  await page.clock.install();
+  await installClock(page);
   const create = async (name, ttl, text) => {
     if ((await page.locator('dialog').count()) === 0) await press(page, 'New key');
     await page.getByLabel('Name').fill(name);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
-import { checkLooks, node, open, openKeys, press, skip, useNode } from './browser.mjs';
+import { checkLooks, clickTwice, installClock, node, open, openKeys, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -143,7 +143,7 @@ const gone = (page, route) =>
 
 async function openAfter(t, prefix) {
   const page = await open(t, { path: '#timeline', width: 375 });
-  await page.clock.install();
+  await installClock(page);
   await page.evaluate((to) => location.assign(to), `#keys?prefix=${prefix}`);
   return page;
 }
@@ -156,7 +156,7 @@ for (const [name, { count, end, rest = '' }] of Object.entries(endings)) {
     await deleteFolder(page);
     await said(page, new RegExp(`(deleted|deleting) ${count} keys${rest}`));
     await press(page, 'Undo');
-    await said(page, 'Brought back');
+    await said(page, /Brought back .* in default\./);
     assert.equal(await node.count({ prefix: `${name}/` }), 300);
   });
 
@@ -181,13 +181,31 @@ test('a second delete keeps the Undo of the first, and an Undo that has failed g
   await checkLooks(page, 'undo');
   await atTxn(page, 2, loseAnswer);
   const undo = page.getByRole('button', { name: 'Undo' });
-  await undo.last().click();
+  await undo.first().click();
   await said(page, 'Brought back 128 keys of twice/ in default, perhaps more.');
-  await undo.last().click();
+  await undo.first().click();
   await said(page, 'Skipped 44');
   await undo.click();
   await undo.waitFor({ state: 'detached' });
   assert.equal(await node.count({ prefix: 'twice/' }), 300);
+});
+
+test('a double click on Dismiss keeps the other Undo, which shows its progress', { skip }, async (t) => {
+  const page = await openAfter(t, 'kept/');
+  for (const folder of ['kept/', 'dismissed/']) {
+    await fill(node, folder, 200);
+    await page.getByRole('searchbox').fill(folder);
+    await deleteFolder(page);
+    await said(page, `Deleted 200 keys of ${folder}`);
+  }
+  await clickTwice(page, page.getByRole('button', { name: 'Dismiss' }).last(), 200);
+  const second = new Promise((resolve) => void atTxn(page, 2, resolve));
+  await press(page, 'Undo');
+  const route = await second;
+  await said(page, 'Brought back 128 keys of dismissed/ in default so far.');
+  await route.fallback();
+  await said(page, 'Brought back 200 keys of dismissed/ in default.');
+  assert.equal(await page.locator('.outcome').count(), 1);
 });
 
 test('Undo says how many came back if the history has only a part', { skip }, async (t) => {
@@ -268,12 +286,15 @@ test('an export of src/ is imported as copy/', { skip }, async (t) => {
     const question = `Import the keys under other names, and overwrite keys that have them? src/a is written as ${target}a.`;
     assert.deepEqual(questions.splice(0), [question]);
   }
-  // Only a folder is a target by default.
-  await page.getByRole('searchbox').fill('co');
-  await press(page, 'Import');
-  await chooseFile(page, ['src/a']);
-  await submit(page, 'Import');
-  await page.getByText('Nothing was written').waitFor();
+  // Only another folder is a target by default.
+  for (const filter of ['co', 'src/b/']) {
+    await page.getByRole('searchbox').fill(filter);
+    await press(page, 'Import');
+    await chooseFile(page, ['src/a', 'src/b/c']);
+    await submit(page, 'Import');
+    await page.getByText('Nothing was written').waitFor();
+    await submit(page, 'Cancel');
+  }
 });
 
 test("an import takes expiries by the node's clock", { skip }, async (t) => {

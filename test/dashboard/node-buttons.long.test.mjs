@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { stateOf } from '../../packages/cli/dist/keyspace-text.js';
 import { fakeHealth } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { requireSoon } from '../lib/until.mjs';
-import { press, skip, useNode } from './browser.mjs';
+import { installClock, press, skip, useNode } from './browser.mjs';
 import { openThreeNodes } from './three-nodes.mjs';
 
 useNode();
@@ -89,7 +89,7 @@ test('a double click sends one request, and a dialog that is opened again says t
 
 test('without an answer the outcome is unknown, at once or after the time limit', { skip }, async (t) => {
   const { page, dialog, confirm } = await openDemo(t);
-  await page.clock.install();
+  await installClock(page);
   for (const [button, label, , limitS] of buttons) {
     for (const isLost of [true, false]) {
       const route = await confirm(button, label);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requireSoon } from '../lib/until.mjs';
-import { checkLooks, clickTwice, node, open, press, skip, useNode } from './browser.mjs';
+import { checkLooks, clickTwice, installClock, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -52,7 +52,7 @@ for (const [button, result] of [
 
   test(`a double click on ${button} writes once`, { skip }, async (t) => {
     const page = await openPage(t);
-    await page.clock.install();
+    await installClock(page);
     for (const apartMs of [120, 250, 300]) {
       const key = `double-${id}-${apartMs}`;
       const due = await prepare(page, key, button);
@@ -76,7 +76,7 @@ for (const [button, result] of [
 
   test(`on a phone, ${button} has an unknown outcome if its answer is lost or never comes`, { skip }, async (t) => {
     const page = await openPage(t, { width: 375 });
-    await page.clock.install();
+    await installClock(page);
     const lose = (route) => route.fetch().then(() => route.abort());
     const hang = () => page.clock.fastForward(30_000);
     for (const [fault, expected] of [

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
-import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
+import { checkLooks, installClock, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -118,7 +118,8 @@ test('the page recovers from a failed read, and says when it is not up to date',
   await page.unrouteAll();
   await users.getByText('late', { exact: true }).waitFor();
   assert.equal(await page.getByText('This is not up to date').count(), 0);
-  await page.clock.install();
+  await installClock(page);
+  await users.waitFor();
   const hanging = new Promise((resolve) => void page.route('**/auth/roles', resolve, { times: 1 }));
   const route = await hanging;
   await page.clock.fastForward(8_000);
@@ -191,7 +192,7 @@ test('a form runs once, and tells a lost answer from a refusal wherever the user
     ['refused', (route) => route.fulfill({ status: 503, json: json(false) }), '“Add role” failed: there is no leader.'],
     ['hanging', () => page.clock.fastForward(30_000), silent],
   ];
-  await page.clock.install();
+  await installClock(page);
   for (const [name, answer, expected] of cases) {
     await page.getByRole('link', { name: 'Users' }).click();
     await roles.getByLabel('Name').fill(name);

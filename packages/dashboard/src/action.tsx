@@ -12,7 +12,7 @@ export interface Action {
   /** The user must confirm this first. */
   readonly question?: string | undefined;
   /** Resolves with what to tell the user, if the page does not show the result by itself. Rejects if it did not work. */
-  readonly run: () => Promise<string | Done | undefined | void>;
+  readonly run: (showProgress: (text: string) => void) => Promise<string | Done | undefined | void>;
 }
 
 /** Unlike a plain text, it is shown until the user dismisses it. */
@@ -32,7 +32,7 @@ export class Unfinished extends Error {
 }
 
 interface Outcome extends Partial<Done> {
-  readonly kind: 'done' | 'refused' | 'unknown';
+  readonly kind: 'running' | 'done' | 'refused' | 'unknown';
   readonly isBrief?: boolean;
 }
 
@@ -60,7 +60,10 @@ export async function act({ title, question, run }: Action, showProblem?: (text:
   for (const [earlier, outcome] of outcomes) if (earlier === title || outcome.isBrief) outcomes.delete(earlier);
   pauseClicks();
   try {
-    const done = await run();
+    const done = await run((text) => {
+      outcomes.set(title, { kind: 'running', text });
+      notify();
+    }).finally(() => outcomes.delete(title));
     if (done) show(title, { kind: 'done', ...(typeof done === 'string' ? { text: done, isBrief: true } : done) });
   } catch (error) {
     const kind = mayHaveHappened(error) ? 'unknown' : 'refused';
@@ -157,16 +160,21 @@ export function Outcomes(): JSX.Element {
   return (
     <div class="outcomes" aria-live="polite">
       {[...outcomes].reverse().map(([title, { kind, text, undo }]) => (
-        <div key={title} class={`outcome ${kind}`} role={kind === 'done' ? 'status' : 'alert'}>
+        <div key={title} class={`outcome ${kind}`} role={kind === 'done' || kind === 'running' ? 'status' : 'alert'}>
           <p>{text}</p>
           {undo && (
-            <ActionButton {...undo} run={() => undo.run().then((done) => (dismiss(title), done))}>
+            <ActionButton
+              {...undo}
+              run={(showProgress) => undo.run(showProgress).then((done) => (dismiss(title), done))}
+            >
               Undo
             </ActionButton>
           )}
-          <button type="button" onClick={() => dismiss(title)}>
-            Dismiss
-          </button>
+          {kind !== 'running' && !running.has(undo?.title ?? '') && (
+            <ActionButton title={`Dismiss ${title}`} run={async () => dismiss(title)}>
+              Dismiss
+            </ActionButton>
+          )}
         </div>
       ))}
     </div>

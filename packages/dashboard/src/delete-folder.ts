@@ -103,22 +103,26 @@ function undoOf(place: KeyPlace, parts: readonly Part[]): Action {
     const onDone = (outcome: keyof Tally, key: string): void => void (tally[outcome] += Number(keys.delete(key)));
     await writeKeys(place.keyspace, rows, { aheadMs, keepsExisting: true, onDone });
   };
-  const run = async (): Promise<Done> => {
+  const run: Action['run'] = async (showProgress) => {
     try {
       const aheadMs = await readAheadMs(place);
       for (const pass of copyPasses)
         for (const part of parts.filter(({ keys }) => keys.size > 0))
-          await restore(part, pass, aheadMs).catch((error: unknown) => {
-            // Later parts have later positions, which may still be there. The keys of this one are counted below.
-            if (!(error instanceof RequestError && error.code === 'COMPACTED')) throw error;
-          });
+          await restore(part, pass, aheadMs).then(
+            () => showProgress(`${back()} so far.`),
+            (error: unknown) => {
+              // Later parts have later positions, which may still be there. The keys of this one are counted below.
+              if (!(error instanceof RequestError && error.code === 'COMPACTED')) throw error;
+            },
+          );
     } catch (error) {
       throw new Unfinished(back(), error);
     }
     const lost = parts.reduce((sum, { keys }) => sum + keys.size, 0);
     const text = `${back()}.${skippedIn(tally)}`;
-    if (lost > 0) throw new Error(`${text} The history no longer has the other ${count(lost)}. Use a backup for them.`);
-    return { text };
+    return {
+      text: lost === 0 ? text : `${text} The history no longer has the other ${count(lost)}. Use a backup for them.`,
+    };
   };
   return { title: `Undo the delete of ${showFolder(place)}`, run };
 }

@@ -236,6 +236,7 @@ export function useEditedKey(props: KeyProps): readonly [EditedKey | undefined, 
     try {
       const [now, isSaved] = await saveEdit(path, edit);
       setLatest(now);
+      setDeleteForced(false);
       if (open.current) return undefined;
       if (isSaved) return `Saved ${name}.`;
       throw new Error('The key has changed since you opened it. Open it again: your edit is kept.');

@@ -37,7 +37,7 @@ export function Form({
     new FormData(form).forEach((value, name) => {
       if (typeof value === 'string' && value !== '') values[name] = value;
     });
-    const runAndClear: Action['run'] = async () => {
+    const runAndClear = async (): ReturnType<Action['run']> => {
       setProblem(undefined);
       const done = await run(values);
       // What the user has typed in the meantime stays.

@@ -132,7 +132,7 @@ function NewKey({ place, go, signal }: Open): JSX.Element {
 function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
   const me = useMe();
   const input = useRef<HTMLInputElement>(null);
-  const [{ first, suggested }, setFound] = useState({ first: '', suggested: prefix });
+  const [{ first, suggested, isCut }, setFound] = useState({ first: '', suggested: prefix, isCut: false });
   const [{ source = suggested, target = prefix }, onInput] = useTyped();
   const [progress, setProgress] = useState<string>();
   const [from, to] = [binaryOf({ key: source }), binaryOf({ key: target })];
@@ -141,13 +141,16 @@ function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
   const look = async (): Promise<void> => {
     const file = chosen();
     // The button reads the file again, and then says what is wrong with it.
-    const { rows } = await readFile(file).catch(() => ({ rows: [] }));
-    if (file === chosen()) setFound({ first: rows[0]?.key ?? '', suggested: sourceOf(rows, prefix) });
+    const { rows, ...found } = await readFile(file).catch(() => ({ rows: [], isCut: false }));
+    if (file === chosen()) setFound({ ...found, first: rows[0]?.key ?? '', suggested: sourceOf(rows, prefix) });
   };
   const run = async (): Promise<Done> => {
-    const { rows, isCut } = await readFile(chosen());
+    const { rows, ...read } = await readFile(chosen());
     const odd = rows.find(({ key }) => moved(key) === '')?.key;
-    if (odd) throw new Error(`Nothing was written: “Prefix in the file” does not fit the key ${showBinary(odd)}.`);
+    if (odd)
+      throw new Error(
+        `Nothing was written: “Prefix in the file” does not fit the key ${showBinary(odd)}. To keep all names, empty both prefixes.`,
+      );
     const renamed = rows.map((row) => ({ ...row, key: moved(row.key) }));
     // A user who may only write cannot ask for the node's time.
     const aheadMs = mayUse(me, 'read', keyspace, target)
@@ -165,7 +168,7 @@ function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
     if (!signal.aborted) closeDialog();
     const isWhole = tally.written + tally.existing + tally.ended === rows.length;
     const text = isWhole ? `Imported ${counted(tally.written, 'key')}.` : `The import has stopped after ${part()}.`;
-    return { text: `${text}${skippedIn(tally)}${isCut ? ` But ${CUT_EXPORT}.` : ''}` };
+    return { text: `${text}${skippedIn(tally)}${read.isCut ? ` But ${CUT_EXPORT}.` : ''}` };
   };
   const example = moved(first) && `${showBinary(first)} is written as ${showBinary(moved(first))}`;
   const question = (): string | undefined =>
@@ -189,6 +192,7 @@ function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
         <Field label="Prefix in the file" name="source" defaultValue={suggested} onInput={onInput} />
         <Field label="Target prefix, which replaces it" name="target" defaultValue={prefix} onInput={onInput} />
         {example && <p>{example}</p>}
+        {isCut && <p class="conflict">Note that {CUT_EXPORT}.</p>}
         {cancel}
       </Form>
     </>
@@ -216,10 +220,13 @@ function DeleteFolder({ place, total, signal }: Open): JSX.Element {
       <p role="status">
         {deleted === undefined
           ? `This deletes ${total === undefined ? 'an unknown number of keys' : counted(total, 'key')} in it and its folders, in the keyspace ${place.keyspace}.`
-          : `${count(deleted)} deleted. Cancel keeps the others.`}
+          : `${count(deleted)} deleted. Cancel or Back keeps the others.`}
       </p>
       <p class={warning ? 'conflict' : 'quiet'} role="status">
-        {warning || (position ? 'Undo can bring them back, except those with a lease.' : 'Checking the history …')}
+        {warning ||
+          (position
+            ? 'Until you close or reload this tab, Undo can bring them back, except those with a lease.'
+            : 'Checking the history …')}
       </p>
       <Form action="Delete" title={`Delete ${showFolder(place)}`} run={run} isDestructive>
         {cancel}

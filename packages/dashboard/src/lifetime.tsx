@@ -53,7 +53,7 @@ export function lifetimeProblemOf(error: unknown): string | undefined {
   const field = error.field?.split('.').at(-1);
   if (field === 'lease') return 'Enter a lease ID: a whole number.';
   return field === 'ttl' || field === 'expire'
-    ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d, or never.'
+    ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d, of up to 100 years, or never.'
     : undefined;
 }
 
@@ -72,23 +72,24 @@ export function ExpiryText({ lease, expiresAtMs }: Expiry): JSX.Element {
 interface FieldProps {
   readonly keyspace: string;
   readonly lifetime: Lifetime | undefined;
-  readonly stored: Expiry;
+  readonly stored: Expiry & { readonly isUnread?: true };
   readonly problem: string | undefined;
   readonly onChange: (lifetime: Lifetime | undefined) => void;
 }
 
 export function LifetimeField({ keyspace, lifetime, stored, problem, onChange }: FieldProps): JSX.Element {
-  const kind = lifetime?.kind ?? (hasExpiry(stored) ? 'keep' : 'never');
+  const mayExpire = hasExpiry(stored) || stored.isUnread;
+  const kind = lifetime?.kind ?? (mayExpire ? 'keep' : 'never');
   const choose = (chosen: string): void => {
     if (chosen === 'ttl' || chosen === 'lease') onChange({ kind: chosen, text: '' });
-    else onChange(chosen === 'never' && hasExpiry(stored) ? { kind: 'never', text: '' } : undefined);
+    else onChange(chosen === 'never' && mayExpire ? { kind: 'never', text: '' } : undefined);
   };
   return (
     <div class="lifetime">
       <label>
         Expires{' '}
         <select value={kind} onChange={({ currentTarget }) => choose(currentTarget.value)}>
-          {hasExpiry(stored) && <option value="keep">as it does now</option>}
+          {mayExpire && <option value="keep">as it does now</option>}
           <option value="never">never</option>
           <option value="ttl">after a time</option>
           <option value="lease">with a lease</option>

@@ -53,14 +53,13 @@ export async function readFile(file: File): Promise<{ rows: readonly Exported[];
   return { rows: [...rows.values()], isCut: unended > 0 };
 }
 
-/** The prefix that `target` should replace: itself if all keys have it or it is no folder, otherwise the folder that they share. */
+/** The prefix that `target` should replace: the folder that all keys share, if `target` is a folder apart from it. */
 export function sourceOf(rows: readonly Exported[], target: string): string {
   let folder = rows[0]?.key.replace(/[^/]+$/, '') ?? '';
   for (const { key } of rows) while (!key.startsWith(folder)) folder = folder.replace(/[^/]*\/$/, '');
   const prefix = binaryOf({ key: target });
-  return !target.endsWith('/') || rows.every(({ key }) => key.startsWith(prefix))
-    ? target
-    : textOf(bytesOf(folder)) || target;
+  const isApart = target.endsWith('/') && !folder.startsWith(prefix) && !prefix.startsWith(folder);
+  return (isApart && textOf(bytesOf(folder))) || target;
 }
 
 /** How many keys were written, were left because they exist, and had expired or had a lease. */
