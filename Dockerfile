@@ -1,4 +1,4 @@
-# A node of kvorum, and the command beside it: `docker build -t kvorum:0.6.0 .`. Settings are KVORUM_… variables (docs/configuration.md); those that are set
+# A node of kvorum, and the command beside it: `docker build -t kvorum:0.7.0 .`. Settings are KVORUM_… variables (docs/configuration.md); those that are set
 # below win over a configuration file. Other machines can reach the client port, so a node starts only with rights, client certificates or trustNetwork.
 
 FROM node:26-slim AS build
@@ -13,7 +13,7 @@ RUN npm ci --ignore-scripts \
 FROM node:26-slim
 LABEL org.opencontainers.image.title="kvorum" \
       org.opencontainers.image.description="A distributed, durable key-value store" \
-      org.opencontainers.image.version="0.6.0" \
+      org.opencontainers.image.version="0.7.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /build/node_modules /app/node_modules
 COPY --from=build /build/lib /app/lib

@@ -3,7 +3,7 @@
 name: kvorum
 
 x-node: &node
-  image: kvorum:0.6.0
+  image: kvorum:0.7.0
   # Made here, for node1; nobody else's image of that name is fetched.
   pull_policy: never
   user: "1000:1000"

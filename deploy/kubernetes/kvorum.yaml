@@ -90,7 +90,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: kvorum
-          image: kvorum:0.6.0
+          image: kvorum:0.7.0
           imagePullPolicy: IfNotPresent
           args: [serve]
           env:

@@ -18,7 +18,7 @@ spec:
     fsGroupChangePolicy: OnRootMismatch
   containers:
     - name: kvorum
-      image: kvorum:0.6.0
+      image: kvorum:0.7.0
       command: [sleep, infinity]
       env:
         - { name: KVORUM_CLUSTER_NAME, value: kvorum }
