@@ -93,7 +93,7 @@ test('a queue comes back with its delays and the order of its groups', { skip },
   const page = await openKeys(t, 'keyspace=jobs&prefix=queues/');
   await deleteFolder(page);
   await press(page, 'Undo');
-  await said(page, 'Brought back');
+  await said(page, /Brought back .* in jobs\./);
   for (const id of 'ba') {
     const job = await queue.take({ wait: 0 });
     assert.deepEqual([job.id, await queue.take({ wait: 0 })], [id, undefined]);
@@ -122,7 +122,7 @@ test('20,000 rows that were scrolled through go at once, and come back', { skip 
   await said(page, 'Deleted 19,000 keys');
   await list.locator('li').first().waitFor({ state: 'detached', timeout: 5_000 });
   await press(page, 'Undo');
-  await said(page, 'Brought back 19,000 keys');
+  await said(page, 'Brought back 19,000 keys of many/ in default.');
   await page.getByText('19,000 keys', { exact: true }).waitFor();
 });
 
@@ -339,7 +339,7 @@ test('a key that changes during its delete comes back with that value, also afte
   await deleteFolder(page);
   await said(page, 'has stopped midway. It has deleted 0 keys, perhaps more. The cause:');
   await press(page, 'Undo');
-  await said(page, 'Brought back 1 key');
+  await said(page, 'Brought back 1 key of changed/ in default.');
   assert.equal((await node.get('changed/a')).text(), 'new');
 });
 
@@ -357,7 +357,7 @@ test('a user with one grant undoes a delete; the list follows the rights; an imp
   await press(page, 'Sign in');
   await deleteFolder(page);
   await press(page, 'Undo');
-  await said(page, 'Brought back 200 keys');
+  await said(page, /Brought back 200 keys of \S+ in \w+\./);
   const row = page.getByRole('button', { name: 'own/00000' });
   await row.waitFor();
   await rights.post('roles/ann/revoke', grants[0]);
