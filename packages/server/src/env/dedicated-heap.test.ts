@@ -32,11 +32,13 @@ test('the young generation grows only while collections are frequent', async () 
   usedMs = 60_000;
   await makeGarbage();
   const before = youngBytes();
+  // V8 counts only the pages that are in use, which vary a little. Growth doubles the size.
+  const hasGrown = (): boolean => youngBytes() > 1.5 * before;
   await makeGarbage();
-  assert.ok(youngBytes() <= before, `from ${before} to ${youngBytes()} bytes`);
+  assert.ok(!hasGrown(), `from ${before} to ${youngBytes()} bytes`);
   usedMs = 1;
-  for (let round = 0; round < 20 && youngBytes() <= before; round += 1) await makeGarbage();
-  assert.ok(youngBytes() > before, `still ${youngBytes()} bytes`);
+  for (let round = 0; round < 20 && !hasGrown(); round += 1) await makeGarbage();
+  assert.ok(hasGrown(), `still ${youngBytes()} bytes`);
 });
 
 test('the heap is shrunk once when work ends, and only if it has grown and the pause is short', async () => {
