@@ -288,7 +288,7 @@ async function leaseAndLock(here, { line }) {
 async function freeLock(here, { line }) {
   await here.open("kvorum lock nightly-report -- sh -c 'echo stuck; read line'", /stuck/);
   const { key, modRevision } = JSON.parse(await here.run(line('recipes: kvorum ls')));
-  await here.run(line('recipes: kvorum del').replace('KEY', key).replace('MOD_REVISION', modRevision));
+  await here.run(line('recipes: kvorum del').replace('42', modRevision).replace('KEY', key));
   assert.equal(await here.run('kvorum ls locks/nightly-report/ --count'), '0');
 }
 
