@@ -159,7 +159,9 @@ test('a removal that fails after it was saved is reported as waiting', { skip },
   members[2].state = 'lost';
   const error = { code: 'MEMBERSHIP_REFUSED', message: 'any text', mayHaveHappened: true };
   await route.fulfill({ status: 409, json: { error } });
-  await page.locator('.outcome.done', { hasText: 'The removal of node 3 is saved. It waits' }).waitFor();
+  await page
+    .locator('.outcome.done', { hasText: 'The removal of node 3 is saved, but not finished. The answer was: any text' })
+    .waitFor();
   await dialog.waitFor({ state: 'detached' });
 });
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
-import { checkLooks, installClock, node, open, press, skip, useNode } from './browser.mjs';
+import { checkLooks, clickTwice, installClock, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
@@ -241,4 +241,42 @@ test('a change is refused if another administrator has outdated its question', {
     'Delete the role shared? No user has it.',
     'Give “observe” to everybody who can reach a node, without a password?',
   ]);
+});
+
+test("a token's secret stays with a browser's clock that is ahead, and goes when the sign-in ends", {
+  skip,
+}, async (t) => {
+  const { page, tokens } = await openUsers(t);
+  await page.clock.setFixedTime(Date.now() + 7_200_000);
+  for (const [label, text] of Object.entries({ Name: 'secret', User: 'root', 'Time to live': '1h' }))
+    await tokens.getByLabel(label).fill(text);
+  await press(page, 'Create token');
+  await tokens.getByText(/^secret of root/).waitFor();
+  assert.equal(await page.locator('.outcome code').count(), 1);
+  await page.context().clearCookies();
+  await page.getByText('Your sign-in has ended.').waitFor();
+  assert.equal(await page.locator('.outcome code').count(), 0);
+});
+
+test('a double click on Revoke, Delete or Create token acts once, and a lost answer is unknown', {
+  skip,
+}, async (t) => {
+  const { page, rights, answers, users, tokens } = await openUsers(t);
+  await rights.addUser('twice', []);
+  await installClock(page);
+  await users.locator('summary b').getByText('twice').click();
+  await tokens.getByLabel('Name').fill('again');
+  await tokens.getByLabel('User').fill('twice');
+  const sent = [];
+  await page.route('**/auth/**', (route) => {
+    if (route.request().method() === 'GET') return route.continue();
+    sent.push(new URL(route.request().url()).pathname);
+    return route.abort();
+  });
+  for (const [at, name] of ['Create token', /^Revoke twice of/, 'Revoke role twice', 'Delete user'].entries()) {
+    await clickTwice(page, page.getByRole('button', { name }), 250);
+    await page.getByText('It is not known whether').nth(at).waitFor();
+  }
+  assert.deepEqual(sent, ['/auth/tokens', '/auth/tokens/twice', '/auth/users/twice/revoke', '/auth/users/twice']);
+  assert.equal(answers.asked.length, 3);
 });

@@ -149,7 +149,7 @@ function Import({ place: { keyspace, prefix }, signal }: Open): JSX.Element {
     const odd = rows.find(({ key }) => moved(key) === '')?.key;
     if (odd)
       throw new Error(
-        `Nothing was written: “Prefix in the file” does not fit the key ${showBinary(odd)}. To keep all names, empty both prefixes.`,
+        `Nothing was written: “Prefix in the file” does not fit the key ${showBinary(odd)}. Set it to the part of the names that the target prefix should replace.`,
       );
     const renamed = rows.map((row) => ({ ...row, key: moved(row.key) }));
     // A user who may only write cannot ask for the node's time.

@@ -4,8 +4,8 @@ import { namesOf } from '@kvorum/server/internal/cluster/health/words.js';
 import type { ClusterHealth, ClusterView } from '@kvorum/server/internal/membership/cluster-service.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { act, ActionButton, useIsRunning } from './action.js';
-import { mayHaveHappened, send } from './request.js';
+import { act, ActionButton, type Done, useIsRunning } from './action.js';
+import { mayHaveHappened, messageOf, send } from './request.js';
 import { type KeyspaceInfo, type Node, seenSoon, type ShardInfo } from './cluster.js';
 import { useDialog } from './dialog.js';
 import { Problem } from './form.js';
@@ -118,7 +118,7 @@ function titleOf({ name, node }: NodeAction): string {
 }
 
 /** Resolves with what to tell the user. */
-async function perform(action: NodeAction, { runner }: Runner): Promise<string> {
+async function perform(action: NodeAction, { runner }: Runner): Promise<string | Done> {
   const { name, node } = action;
   const stops = name === 'stop' || name === 'kill';
   try {
@@ -133,7 +133,9 @@ async function perform(action: NodeAction, { runner }: Runner): Promise<string> 
     const seen = await (stops ? seenSoon('/cluster/health', isGone) : seenSoon('/cluster/members', isSaved));
     if (seen === undefined) throw error;
     if ('members' in seen && isPending(seen))
-      return `The removal of node ${node.nodeId} is saved. It waits until other nodes have taken over.`;
+      return {
+        text: `The removal of node ${node.nodeId} is saved, but not finished. The answer was: ${messageOf(error)}`,
+      };
   }
   // Kubernetes answers before a pod has started or ended.
   if (runner === 'kubernetes' && (stops || name === 'add')) return `Kubernetes has accepted “${titleOf(action)}”.`;
@@ -208,7 +210,7 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose }: ConfirmPr
   const isConfirmed = (!isRisky && (!stops || answer !== undefined)) || typed.trim().toLowerCase() === nodeName;
   // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
-  const run = async (): Promise<string> => {
+  const run = async (): Promise<string | Done> => {
     setProblem(undefined);
     const done = await perform(action, runner);
     const hadFocus = dialog.current?.open;

@@ -1,11 +1,12 @@
 /** Signing in and out. The node keeps the token in a cookie, which scripts cannot read. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { dropOutcomes, hasUndo } from './action.js';
+import { dismiss, dropOutcomes, hasUndo } from './action.js';
 import { dropDrafts, hasDrafts } from './edited-key.js';
 import { Field, Form, type Values } from './form.js';
 import { type Me, nobody } from './me.js';
 import { DENIED_EVENT, messageOf, RequestError, requestJson, send } from './request.js';
+import { CREATE_TOKEN } from './users.js';
 
 /** Rights can change at any time. A refused request makes the page ask at once. */
 const POLL_MS = 3_000;
@@ -40,6 +41,7 @@ export function useSession(): Session {
         dropOutcomes();
       }
       const hasEnded = me === undefined || (me.enabled && me.user === null && last.user !== null);
+      if (hasEnded) dismiss(CREATE_TOKEN);
       last.user = me?.user ?? last.user;
       const next = { me: me ?? nobody, hasEnded, problem: undefined };
       setState((before) => (JSON.stringify(before) === JSON.stringify(next) ? before : next));

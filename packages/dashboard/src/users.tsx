@@ -52,9 +52,11 @@ async function requireCurrent(rights: Rights, questionOf: (rights: Rights) => st
     throw new Error('Somebody else has changed this role, so nothing was done. Check it, and try again.');
 }
 
-const CREATE_TOKEN = 'Create token';
+export const CREATE_TOKEN = 'Create token';
+/** A token, as the first read after its creation has listed it. */
+type Seen = { readonly createdAt: string | undefined; readonly atMs: number };
 /** The token whose secret is in the outcome of that action. */
-let offered: { readonly name: string; readonly user: string; createdAt?: string | undefined } | undefined;
+let offered: { readonly name: string; readonly user: string; first?: Seen } | undefined;
 
 async function readRights(): Promise<Rights> {
   const known = offered;
@@ -62,14 +64,16 @@ async function readRights(): Promise<Rights> {
   const [{ users }, { roles }, { tokens }] = await Promise.all([read('users'), read('roles'), read('tokens')]);
   if (known !== undefined && known === offered) {
     const listed = tokens.find(({ name, user }) => name === known.name && user === known.user);
-    known.createdAt ??= listed?.createdAt;
-    if (listed === undefined || listed.createdAt !== known.createdAt || hasExpired(listed)) dismiss(CREATE_TOKEN);
+    const { createdAt, atMs } = (known.first ??= { createdAt: listed?.createdAt, atMs: Date.now() });
+    // The browser's clock can differ from the node's.
+    const nowMs = Date.parse(createdAt ?? '') + Date.now() - atMs;
+    if (listed === undefined || listed.createdAt !== createdAt || hasExpired(listed, nowMs)) dismiss(CREATE_TOKEN);
   }
   return { users, roles, tokens };
 }
 
-function hasExpired({ expiresAt }: Rights['tokens'][number]): boolean {
-  return expiresAt !== undefined && Date.parse(expiresAt) <= Date.now();
+function hasExpired({ expiresAt }: Rights['tokens'][number], nowMs = Date.now()): boolean {
+  return expiresAt !== undefined && Date.parse(expiresAt) <= nowMs;
 }
 
 export function Users(): JSX.Element {
@@ -224,12 +228,11 @@ function GrantForm({ rights, role, path }: Props & { readonly role: string; read
   const idOf = (grant: Omit<Grant, 'access'>): string => JSON.stringify([grant.keyspace, boundsOfGrant(grant)]);
   const question = (values: Values, { roles } = rights): string | undefined => {
     const old = roles.find(({ name }) => name === role)?.grants.find((grant) => idOf(grant) === idOf(grantOf(values)));
-    if (isAbility || old === undefined || old.access === right)
-      return role === 'anonymous'
-        ? `Give “${right}” to everybody who can reach a node, without a password?`
-        : undefined;
+    const open =
+      role === 'anonymous' ? `Give “${right}” to everybody who can reach a node, without a password?` : undefined;
+    if (isAbility || old === undefined || old.access === right) return open;
     const both = [old.access, right].includes('readwrite') ? '' : ' To give both, cancel, and choose readwrite.';
-    return `${role} has “${old.access}” on ${showKeysOf(old)}. Replace that with “${right}”?${both}`;
+    return `${role} has “${old.access}” on ${showKeysOf(old)}. ${open ?? `Replace that with “${right}”?`}${both}`;
   };
   const run = async (values: Values): Promise<string> => {
     await requireCurrent(rights, (each) => question(values, each));
