@@ -16,7 +16,7 @@ import { Ledger } from '../soak/ledger.mjs';
 import { LASTING, SHARDED, setUp, startUntilReady, upgrade, VICTIMS } from '../soak/set-up.mjs';
 import { attempt, LASTING_TTL_MS, pause, retry } from '../soak/timeouts.mjs';
 import { describeSample, heldBy, judgeUsage, usageOf } from '../soak/usage.mjs';
-import { kindsOfWork, workWithLists } from '../soak/work.mjs';
+import { kindsOfWork, workAfterUpgrade } from '../soak/work.mjs';
 
 const MINUTE_MS = 60_000;
 /** A round has a sample, and every second one an incident. */
@@ -48,8 +48,8 @@ export const soak = {
       await upgrade(parts, id, backupFlags(lab, id, backupMs));
       say(`upgraded node ${id}`);
     }
-    await afterUpgrade();
     await retry(() => requireNewestLevel(lab));
+    await afterUpgrade();
 
     const [samples, underLoad] = await Promise.all([
       runRounds(parts, reader, minutes, roundMs),
@@ -81,7 +81,7 @@ export const soak = {
 };
 
 /**
- * Resolves with the `ledgers`; `afterUpgrade`, which starts the work in which new clients list keys; and `finish`, which
+ * Resolves with the `ledgers`; `afterUpgrade`, which starts the work that needs upgraded nodes; and `finish`, which
  * checks and closes all clients, and says what they have done.
  */
 async function startClients(parts, reader) {
@@ -98,7 +98,7 @@ async function startClients(parts, reader) {
   const end = new AbortController();
   const begin = (work) =>
     work({ ...parts, ledgers, signal: end.signal }).catch((error) => lab.problems.report(work.name, error.stack));
-  const working = kindsOfWork.map((work) => (workWithLists.includes(work) ? undefined : begin(work)));
+  const working = kindsOfWork.map((work) => (workAfterUpgrade.includes(work) ? undefined : begin(work)));
   const afterUpgrade = async () => {
     for (const [at, work] of kindsOfWork.entries()) working[at] ??= begin(work);
     await newWitness.lock(LASTING_TTL_MS);

@@ -13,6 +13,8 @@ import { isTimeout, LASTING_TTL_MS, PATIENCE_MS, pause, retry, STALL_MS } from '
 const TTL_MS = 5_000;
 const KEYS_AT_ONCE = 84;
 const JOBS_AT_ONCE = 6;
+const GROUPS_AT_ONCE = 2;
+const JOBS_OF_GROUP = 3;
 const VALUE = 'v'.repeat(256);
 /** The share of the planned steps that must have happened: a stalled load would not grow either. */
 const STEPS_MIN = 0.8;
@@ -21,9 +23,9 @@ const VISIT_MS = 15_000;
 /** The result of a step that has timed out or lost its short lease. */
 const TIMED_OUT = 'timed out';
 
-export const kindsOfWork = [ledgerWrites, expiringKeys, firstPages, lockTurns, jobs, closingClients, killedClients];
-/** In these, a client of this version lists keys, which needs upgraded nodes. */
-export const workWithLists = [firstPages, lockTurns, jobs, killedClients];
+/** In these, a client of this version lists keys, or relies on order. That needs upgraded nodes. */
+export const workAfterUpgrade = [firstPages, lockTurns, jobs, groupedJobs, unawaitedCalls, killedClients];
+export const kindsOfWork = [ledgerWrites, expiringKeys, closingClients, ...workAfterUpgrade];
 
 async function ledgerWrites(parts) {
   const { ledgers } = parts;
@@ -136,6 +138,70 @@ async function jobs(parts) {
   assert.ok(!done.includes(0), `jobs of the old and the new worker: ${done.join()}`);
   await Promise.all(clients.map((client) => client.close()));
   return `${done[0] + done[1]} jobs (${done[0]} by the old worker)`;
+}
+
+/** The adds of a step are not awaited one by one. Each group runs its jobs alone and in order, also after a failure. */
+async function groupedJobs(parts) {
+  const { lab, newClient } = parts;
+  const clients = [await newClient(), await newClient()];
+  const queues = clients.map((client) => client.keyspace(SHARDED).queue('groups', { timeout: LASTING_TTL_MS }));
+  /** The number of the next job, for each group that has one. */
+  const next = new Map();
+  const running = new Set();
+  const planned = new Error('a planned failure');
+  const end = new AbortController();
+  const run = async ({ group, value, attempt }) => {
+    if (running.has(group) || next.get(group) !== value)
+      lab.problems.report('groups', `job ${value} of ${group} ran out of turn; ${next.get(group)} was next`);
+    running.add(group);
+    await pause(20);
+    running.delete(group);
+    if (group.endsWith('-0') && value === 1 && attempt === 1) throw planned;
+    if (value + 1 < JOBS_OF_GROUP) next.set(group, value + 1);
+    else next.delete(group);
+  };
+  const onError = (error) => error === planned || lab.problems.report('groups', error.stack);
+  const addGroup = (queue, group) => {
+    next.set(group, 0);
+    return Promise.all(Array.from({ length: JOBS_OF_GROUP }, (_, n) => queue.add(n, { group })));
+  };
+  const produce = async () => {
+    const steps = await repeat('groups', 5_000, parts, (step) =>
+      Promise.all(Array.from({ length: GROUPS_AT_ONCE }, (_, n) => addGroup(queues[step % 2], `group-${step}-${n}`))),
+    );
+    await retry(() => assert.deepEqual([...next], []));
+    return steps;
+  };
+  const working = queues.map((queue) => queue.work(run, { concurrency: 2, signal: end.signal, onError }));
+  const [steps] = await Promise.all([produce().finally(() => end.abort()), ...working]);
+  assert.deepEqual(await queues[0].counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });
+  await Promise.all(clients.map((client) => client.close()));
+  return `${steps * GROUPS_AT_ONCE * JOBS_OF_GROUP} jobs in groups`;
+}
+
+/** Calls on one key are made without waiting for each other, and take effect in that order. */
+async function unawaitedCalls(parts) {
+  const client = await parts.newClient();
+  const inOrder = async (kv, key) => {
+    const text = () => kv.get(key).then((row) => row?.text());
+    const calls = [
+      kv.set(key, '1'),
+      text(),
+      kv.increment(key),
+      text(),
+      kv.set(key, '7'),
+      text(),
+      kv.delete(key),
+      text(),
+    ];
+    const reads = (await Promise.all(calls)).filter((_, at) => at % 2 === 1);
+    assert.deepEqual(reads, ['1', '2', '7', undefined], `the reads of ${key}`);
+  };
+  const steps = await repeat('unawaited calls', 1_000, parts, (step) =>
+    Promise.all([client, client.keyspace(SHARDED)].map((kv) => inOrder(kv, `in-order/${step}`))),
+  );
+  await client.close();
+  return `${2 * steps} series of calls that were not awaited`;
 }
 
 /** Each closes with an open watch, and leaves its lease to expire. */
