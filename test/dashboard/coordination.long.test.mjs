@@ -171,7 +171,7 @@ test('on a phone, Release acts once on a double click, and says when its outcome
 test("the manual's commands free a lock", { skip }, async (t) => {
   const manual = readFileSync(new URL('../../docs/recipes.md', import.meta.url), 'utf8');
   const [, list, shardedList] = /^kvorum ls '(\S+)' --json +# .*'(.+)'$/m.exec(manual);
-  const [, flag] = /^kvorum del 'KEY' (\S+) MOD_REVISION$/m.exec(manual);
+  const [, flag] = /^kvorum del 'KEY' (\S+) \d+ /m.exec(manual);
   await node.cluster.keyspaces.create('manual', { shards: 2 });
   for (const [keyspace, below, folder, name] of [
     ['default', '', list, 'nightly-report'],

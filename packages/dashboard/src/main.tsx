@@ -89,7 +89,8 @@ const noState: LiveState = { cluster: undefined, problem: undefined, other: unde
 function App(): JSX.Element {
   const session = useSession();
   const [hash, setHash] = useState(location.hash);
-  useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
+  // A later effect would miss a change of the address in between.
+  useLayoutEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
   const { me, hasEnded, problem } = session;
   useEffect(() => {
     if (hash === '#sign-in' && me?.user) location.replace('#');
