@@ -19,7 +19,7 @@ import {
   writeKeys,
 } from './many-keys.js';
 import { boundsOf, type KeyPlace } from './place.js';
-import { mayHaveHappened, request, RequestError, requestRows, rowsOf, send } from './request.js';
+import { commitTxn, mayHaveHappened, request, RequestError, requestRows, rowsOf } from './request.js';
 
 /** Keys that were deleted, or may have been, and the query of a list that has their last values. */
 type Part = { query: string; readonly keys: Set<string> };
@@ -35,17 +35,16 @@ export async function deleteFolder(place: KeyPlace, signal: AbortSignal, onCount
   const commit = async (rows: readonly Row[], { keys }: Part, isForced: boolean) => {
     const names = rows.map(binaryOf);
     const unchanged = rows.map((row) => ({ keyBase64: btoa(binaryOf(row)), modRevision: row.modRevision }));
-    // oxlint-disable-next-line unicorn/no-thenable -- the HTTP API has this name, and the object is never awaited
-    const txn = { if: isForced ? [] : unchanged, then: names.map((name) => ({ deleteBase64: btoa(name) })) };
-    const response = await send('POST', `${base}/txn`, txn).catch((error: unknown) => {
+    const deletes = names.map((name) => ({ deleteBase64: btoa(name) }));
+    const committing = commitTxn(place.keyspace, isForced ? [] : unchanged, deletes);
+    const { results, revision } = await committing.catch((error: unknown) => {
       if (mayHaveHappened(error)) for (const name of names) keys.add(name);
       throw error;
     });
-    const { results, revision } = await response.json();
     const isDeleted = results[0]?.deleted === 1;
     for (const name of isDeleted ? names : []) keys.add(name);
     if (isDeleted) onCount((deleted += names.length));
-    return { isDeleted, revision: Number(revision) };
+    return { isDeleted, revision };
   };
   const remove = async (rows: readonly Row[], part: Part): Promise<boolean> => {
     const { isDeleted, revision } = await commit(rows, part, false);

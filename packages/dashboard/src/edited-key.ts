@@ -10,6 +10,7 @@ import {
   lifetimeOf,
   lifetimeProblemOf,
   queryOf,
+  unlessNever,
 } from './lifetime.js';
 import { mayHaveHappened, request, RequestError, requestJson, send } from './request.js';
 import { usePolled } from './section.js';
@@ -95,7 +96,7 @@ async function store(path: string, edit: Edit, isForced: boolean): Promise<Store
 async function storeExpiry(path: string, stored: StoredKey, { kind, text }: Lifetime): Promise<StoredKey | undefined> {
   if (kind === 'lease')
     throw new Error('A lease needs a write of the value, which keeps changing. Type the value, too.');
-  const expire = kind === 'never' ? kind : encodeURIComponent(text.trim().replace(/^never$/i, 'never'));
+  const expire = kind === 'never' ? kind : encodeURIComponent(unlessNever(text) ?? 'never');
   const { existed } = await (await send('POST', `${path}?expire=${expire}`)).json();
   return existed ? { ...stored, isUnread: true } : undefined;
 }

@@ -8,7 +8,7 @@ import { useDialog } from './dialog.js';
 import { Field, Form, type Values } from './form.js';
 import { count, counted, duration } from './format.js';
 import { baseOf, binaryOf, bytesOf, keyPath, showKey } from './key.js';
-import { lifetimeProblemOf } from './lifetime.js';
+import { lifetimeProblemOf, unlessNever } from './lifetime.js';
 import { readAheadMs, readFile, readPosition, skippedIn, sourceOf, type Tally, writeKeys } from './many-keys.js';
 import { grantsFor, may, mayUse, useMe } from './me.js';
 import { boundsOf, copyQueryOf, type KeyPlace, keysOf, rangeQueryOf } from './place.js';
@@ -101,7 +101,7 @@ function NewKey({ place, go, signal }: Open): JSX.Element {
   const create = async ({ key = '', value = '', ttl: expiry = '' }: Values): Promise<string | void> => {
     if (/(?:^|\/)\.\.?(?:\/|$)/.test(key))
       throw new Error('Browsers cannot open a key with . or .. between slashes. Rename it, or use kvorum set.');
-    const ttl = expiry.trim().replace(/^never$/i, '') || undefined;
+    const ttl = unlessNever(expiry) || undefined;
     // A form sends line breaks as CRLF.
     const operation = { set: key, value: value.replaceAll('\r\n', '\n'), ttl };
     const isNew = await sendTxn(place.keyspace, [{ key, version: 0 }], [operation]).catch((cause: unknown) => {

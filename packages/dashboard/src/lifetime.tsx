@@ -38,10 +38,16 @@ export function lifetimeOf({ lease, expiresAtMs }: Expiry): Lifetime {
   return { kind: 'ttl', text: seconds > 0 ? `${seconds}s` : '' };
 }
 
+/** What the user has typed as a time or a lease. Undefined for `never`. */
+export function unlessNever(typed: string): string | undefined {
+  const text = typed.trim();
+  return /^never$/i.test(text) ? undefined : text;
+}
+
 /** The query string for a PUT. */
-export function queryOf(lifetime: Lifetime): string {
-  const text = lifetime.text.trim();
-  return lifetime.kind === 'never' || /^never$/i.test(text) ? '' : `?${lifetime.kind}=${encodeURIComponent(text)}`;
+export function queryOf({ kind, text }: Lifetime): string {
+  const given = unlessNever(text);
+  return kind === 'never' || given === undefined ? '' : `?${kind}=${encodeURIComponent(given)}`;
 }
 
 /** The message for an invalid TTL or lease. Undefined for any other error. */

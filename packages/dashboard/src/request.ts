@@ -95,13 +95,24 @@ export function send(
   });
 }
 
-/** Runs the operations if all comparisons hold, and says whether they did. */
-export async function sendTxn(
+interface TxnResult {
+  readonly succeeded: boolean;
+  readonly revision: number;
+  readonly results: readonly { readonly deleted?: number }[];
+}
+
+/** Runs the operations if all comparisons hold. */
+export async function commitTxn(
   keyspace: string,
   comparisons: readonly object[],
   operations: readonly object[],
-): Promise<boolean> {
+): Promise<TxnResult> {
   // oxlint-disable-next-line unicorn/no-thenable -- the HTTP API has this name, and the object is never awaited
   const body = { if: comparisons, then: operations };
-  return (await (await send('POST', `${baseOf(keyspace)}/txn`, body)).json()).succeeded;
+  return (await send('POST', `${baseOf(keyspace)}/txn`, body)).json();
+}
+
+/** Like {@link commitTxn}, but only says whether the comparisons held. */
+export async function sendTxn(...txn: Parameters<typeof commitTxn>): Promise<boolean> {
+  return (await commitTxn(...txn)).succeeded;
 }

@@ -5,6 +5,7 @@ import { ActionButton, dismiss, type Done } from './action.js';
 import { Field, Form, type Values } from './form.js';
 import { count, dateAndTime } from './format.js';
 import { showKey } from './key.js';
+import { unlessNever } from './lifetime.js';
 import { abilities, type Ability, boundsOfGrant, type Grant, showKeysOf, useMe } from './me.js';
 import { PasswordFields, PasswordForm, passwordIn } from './password.js';
 import { requestJson, send } from './request.js';
@@ -256,9 +257,9 @@ function GrantForm({ rights, role, path }: Props & { readonly role: string; read
   );
 }
 
-async function createToken({ ttl, ...values }: Values): Promise<Done> {
+async function createToken({ ttl = '', ...values }: Values): Promise<Done> {
   offered = undefined;
-  const body = { ...values, ttl: ttl?.trim().replace(/^never$/i, '') || undefined };
+  const body = { ...values, ttl: unlessNever(ttl) || undefined };
   const { name, user, token } = await (await send('POST', '/auth/tokens', body)).json();
   offered = { name, user };
   return { text: [`Copy the token ${name} of ${user} now. It is not shown again: `, <code key="token">{token}</code>] };

@@ -58,7 +58,7 @@ export interface MethodCall extends StreamReceiver, Receiver {
     request: Request,
     isForDelete?: boolean,
   ): Promise<Result>;
-  /** The call is a batch of so many operations. */
+  /** Counts the call as a batch with this number of operations. */
   countItems(count: number): void;
   /** For an answer that says more to some callers. */
   has(access: Access): boolean;
