@@ -29,7 +29,7 @@ const plentyFor: Record<LoadName, Record<Part, number>> = {
 
 type Part = 'memory' | 'disk';
 
-interface Room {
+export interface Room {
   readonly usedBytes: number;
   /** Without the history and the log. */
   readonly liveBytes: number;

@@ -9,7 +9,7 @@ import type { Machine } from '../machine/machine.js';
 import type { ShardPrefix } from '../operator/writes.js';
 import { MIB } from '../room/room-knobs.js';
 import { chance, pick, shuffled } from '../world/chance.js';
-import { DISK_RESERVE_BYTES, diskOf, fillMemory, grow, memoryOf } from './finite-nodes.js';
+import { DISK_RESERVE_BYTES, diskOf, fillMemory, grow, memoryOf, type Room } from './finite-nodes.js';
 import type { Load } from './load.js';
 import type { Rest } from './rest.js';
 import { GRACE_MS, type MovingTrouble, ODD_MACHINE } from './trouble-knobs.js';
@@ -30,6 +30,8 @@ interface Moves {
   readonly due: number;
   /** How full the copies may make a node. Default: not full. */
   readonly level?: number;
+  /** The node that the run has overfilled. It may stay full if no other node has room for one of its replicas. */
+  readonly overfilled?: Machine;
   /** What the operator does as soon as there is room. */
   readonly withRoom?: () => Promise<unknown>;
   /** The replicas that this adds. */
@@ -112,7 +114,7 @@ export async function beginMoves(trouble: MovingTrouble, incident: Incident, loa
   const moves = await plans[trouble](incident, load);
   return async (): Promise<void> => {
     expectFewCopies(moves.due, 'while the trouble lasts');
-    await expectRoom(incident, moves.level ?? 1);
+    await expectRoom(incident, moves);
     const added = cluster.machines.filter(({ isOn }) => !isOn);
     for (const machine of added) {
       if (chance(random, 0.5)) machine.wipe();
@@ -128,8 +130,8 @@ export async function beginMoves(trouble: MovingTrouble, incident: Incident, loa
   };
 }
 
-async function expectRoom({ deps }: Incident, level: number): Promise<void> {
-  const { calls, checks, cluster, script, signals } = deps;
+async function expectRoom(incident: Incident, { level = 1, overfilled }: Moves): Promise<void> {
+  const { calls, checks, cluster, script, signals } = incident.deps;
   const leaving = [...checks.registry.nodes.values()].find(({ state }) => state === 'leaving');
   if (leaving !== undefined) script.end('leaves end', `node ${leaving.nodeId} is still leaving`);
   for (const machine of calls.up) {
@@ -140,7 +142,8 @@ async function expectRoom({ deps }: Incident, level: number): Promise<void> {
     if (Math.max(...shares) > level + ESTIMATE_ERROR) script.end('copies leave room', `${figures}; allowed: ${level}`);
   }
   const health = await signals.health();
-  if (hasWarning(health, 'MEMORY_FULL') || hasWarning(health, 'DISK_FULL'))
+  const excused = overfilled && !(await hasTaker(incident, overfilled)) ? overfilled.nodeId : 0;
+  if (health?.problems.some(({ code, nodeId }) => ['MEMORY_FULL', 'DISK_FULL'].includes(code) && nodeId !== excused))
     script.end('copies leave room', `a node stays full: ${health?.warnings.join('; ')}`);
   const { placement } = checks.registry;
   const { replicas = 0, shards = [] } = placement.keyspaces.get(KEYSPACE) ?? {};
@@ -151,6 +154,18 @@ async function expectRoom({ deps }: Incident, level: number): Promise<void> {
       'signals are true',
       `the shard that lacks a replica: ${short ?? 'none'}; health: ${health?.warnings.join('; ')}`,
     );
+}
+
+/** Whether another node has room for an average replica of this one. A copy must leave half a reserve more of a disk. */
+async function hasTaker(incident: Incident, giver: Machine): Promise<boolean> {
+  const { calls } = incident.deps;
+  const replicas = replicasOn(incident, [giver]);
+  const memoryBytes = (await memoryOf(calls, giver)).liveBytes / replicas;
+  const diskBytes = diskOf(giver).liveBytes / replicas + DISK_RESERVE_BYTES / 2;
+  const fits = ({ usedBytes, limitBytes }: Room, bytes: number) => (usedBytes + bytes) / limitBytes <= RELIEVED_SHARE;
+  for (const machine of calls.up.filter((other) => other !== giver))
+    if (fits(await memoryOf(calls, machine), memoryBytes) && fits(diskOf(machine), diskBytes)) return true;
+  return false;
 }
 
 /** Asks for all leaves at once. Each must end with one of these codes. */
@@ -209,7 +224,7 @@ async function outgrowOddOne(incident: Incident): Promise<Moves> {
   // A key takes half as much again in memory. Until new keys are flushed, their log takes about a reserve of the disk.
   const diskBytes = disk.usedBytes + (part === 'disk' ? bytes : bytes / 1.5) + DISK_RESERVE_BYTES;
   const peak = Math.max(GROWN_SHARE, diskBytes / disk.limitBytes);
-  return { due: Math.ceil(places.length * (1 - RELIEVED_SHARE / peak)) };
+  return { due: Math.ceil(places.length * (1 - RELIEVED_SHARE / peak)), overfilled: odd };
 }
 
 /** The keys have no tags, and need more memory than one node has. */
