@@ -93,7 +93,7 @@ for (const limit of [1, 2]) {
     while (holders.length < limit) holders.push(await stuck.lock('report', { limit, ttl: '3s' }));
     const waiting = next.lock('report', { limit });
     const page = await open(t, { path: `#coordination?prefix=limit${limit}/` });
-    await rows(page).getByText('1:').waitFor();
+    await rows(page).getByText(/^1: /).waitFor();
     const shown = holders.pop();
     const release = rowOf(page, shown).getByRole('button', { name: 'Release' });
     const questions = [];
