@@ -221,6 +221,21 @@ test('calls above the limit of streams wait in order; above waitingCallsMax they
   assert.equal((await Promise.all(calls)).length, 4);
 });
 
+test('a cancelled call frees its stream for one that waits', async () => {
+  const { client, streams, settle } = clientWithServer({});
+  const abort = new AbortController();
+  const cancelled = Array.from({ length: 2 }, () => failure(client.unary(say, EMPTY, { signal: abort.signal })));
+  const waiting = client.unary(say, EMPTY);
+  await settle();
+  assert.equal(streams.length, 2);
+  abort.abort();
+  await Promise.all(cancelled);
+  await settle();
+  answer(streams[2]);
+  await settle();
+  assert.deepEqual(await waiting, EMPTY);
+});
+
 test('keepalive closes a connection that no longer answers while there are calls', async () => {
   const { client, clock, settle, loseBytes, states } = clientWithServer({
     keepaliveMs: 1_000,

@@ -73,17 +73,22 @@ const definitions = {
   Chat: method('Chat', true, true),
 };
 
-function handlers(log: {
+interface Log {
   flooded: number;
   waits: grpc.Deadline[];
+  /** Each ends one call of `Wait`. */
+  answers: (() => void)[];
   cancelled: number;
-}): grpc.UntypedServiceImplementation {
+}
+
+function handlers(log: Log): grpc.UntypedServiceImplementation {
   return {
     Say: (call: grpc.ServerUnaryCall<Buffer, Buffer>, done: grpc.sendUnaryData<Buffer>) =>
       done(null, call.request, trailerOf(call)),
     Fail: (_: unknown, done: grpc.sendUnaryData<Buffer>) => done(failure()),
-    Wait: (call: grpc.ServerUnaryCall<Buffer, Buffer>) => {
+    Wait: (call: grpc.ServerUnaryCall<Buffer, Buffer>, done: grpc.sendUnaryData<Buffer>) => {
       log.waits.push(call.getDeadline());
+      log.answers.push(() => done(null, call.request));
       call.on('cancelled', () => void (log.cancelled += 1));
     },
     Many: (call: grpc.ServerWritableStream<Buffer, Buffer>) => {
@@ -105,7 +110,7 @@ function handlers(log: {
 }
 
 async function start(context: TestContext, options: GrpcClientOptions = {}) {
-  const log: { flooded: number; waits: grpc.Deadline[]; cancelled: number } = { flooded: 0, waits: [], cancelled: 0 };
+  const log: Log = { flooded: 0, waits: [], answers: [], cancelled: 0 };
   const server = new grpc.Server({ 'grpc.max_receive_message_length': -1, 'grpc.max_concurrent_streams': 10 });
   server.addService(definitions, handlers(log));
   const port = await new Promise<number>((resolve, reject) => {
@@ -220,14 +225,14 @@ test('our client calls grpc-js: the server waits for a slow reader', async (cont
   await stream.return?.();
 });
 
+// The first calls are answered, not cancelled: the server of Node.js 26 still counts a stream that was just reset.
 test('our client calls grpc-js: calls above the limit of streams wait', async (context) => {
   const { client, log } = await start(context);
-  const abort = new AbortController();
-  const waiting = Array.from({ length: 10 }, () => client.unary(echoMethod('Wait'), EMPTY, { signal: abort.signal }));
+  const waiting = Array.from({ length: 10 }, () => client.unary(echoMethod('Wait'), EMPTY));
   await waitFor(() => log.waits.length === 10, 'all calls', PEER_WAIT);
   const calls = Array.from({ length: 30 }, (_, at) => client.unary(echoMethod('Say'), Buffer.from(String(at))));
-  abort.abort();
-  for (const each of await Promise.allSettled(waiting)) assert.equal(each.status, 'rejected');
+  for (const answer of log.answers) answer();
+  await Promise.all(waiting);
   assert.deepEqual(
     (await Promise.all(calls)).map(String),
     Array.from({ length: 30 }, (_, at) => String(at)),
