@@ -6,9 +6,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { get } from 'node:http';
 import { createServer } from 'node:net';
-import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { startNode } from 'kvorum';
 import { connect } from 'kvorum/client';
@@ -112,10 +110,7 @@ test('a lost lock ends a .cmd file, and the program that it has started', async 
   // The connection of a killed process is reset.
   const closed = new Promise((resolve) => socket.on('error', resolve).on('close', resolve).resume());
   const exited = once(child, 'exit');
-  // The keys of a lock do not show its lease, so revoke all. `fetch` cannot connect under Wine.
-  const [response] = await once(get(`http://${node.clientAddress}/leases`, { agent: false }), 'response');
-  const { leases } = await json(response);
-  for (const { id } of leases) await kvorum('lease', 'revoke', id);
+  await client.deletePrefix('locks/lost/');
   assert.deepEqual(await exited, [1, null]);
   if (isWine) t.diagnostic("not checked for that program: Wine's taskkill has no /t");
   else await closed;
