@@ -61,9 +61,12 @@ export class IndexSaver {
   }
 
   async #run(): Promise<void> {
-    while (await this.#pauses.wait(this.#pace.lookMs)) {
-      for (const replica of [...this.#deps.loop.all]) await this.#look(replica);
-    }
+    while (await this.#pauses.wait(this.#pace.lookMs)) await this.#lookAtAll();
+  }
+
+  /** A function of its own, because one that waits keeps its variables, and so a replica that is deleted meanwhile. */
+  async #lookAtAll(): Promise<void> {
+    for (const replica of [...this.#deps.loop.all]) await this.#look(replica);
   }
 
   async #look(replica: Replica): Promise<void> {

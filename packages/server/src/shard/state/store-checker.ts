@@ -60,17 +60,20 @@ export class StoreChecker {
   }
 
   async #run(intervalMs: number): Promise<void> {
+    while (await this.#pauses.wait(intervalMs)) await this.#checkAll();
+  }
+
+  /** A function of its own, because one that waits keeps its variables, and so a replica that is deleted meanwhile. */
+  async #checkAll(): Promise<void> {
     const { clock, log, loop, metrics } = this.#deps;
-    while (await this.#pauses.wait(intervalMs)) {
-      const startedMs = clock.nowMs();
-      let bytes = 0;
-      // Replicas that come later are checked as they are opened.
-      for (const replica of [...loop.all]) bytes += await this.#check(replica);
-      if (this.#pauses.isClosed) return;
-      const ms = Math.round(clock.nowMs() - startedMs);
-      metrics.lastCheck = { endedWallMs: clock.wallMs(), ms, bytes };
-      log.info('background check of the stores finished', { bytes, ms });
-    }
+    const startedMs = clock.nowMs();
+    let bytes = 0;
+    // Replicas that come later are checked as they are opened.
+    for (const replica of [...loop.all]) bytes += await this.#check(replica);
+    if (this.#pauses.isClosed) return;
+    const ms = Math.round(clock.nowMs() - startedMs);
+    metrics.lastCheck = { endedWallMs: clock.wallMs(), ms, bytes };
+    log.info('background check of the stores finished', { bytes, ms });
   }
 
   /** Returns the bytes of a store that was found sound, otherwise 0. */

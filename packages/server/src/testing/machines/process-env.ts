@@ -94,7 +94,11 @@ class ProcessClock implements Clock {
   #keep(timer: Timer): Timer {
     if (this.isStopped) timer.cancel();
     else this.#timers.add(timer);
-    return timer;
+    const cancel = (): void => {
+      this.#timers.delete(timer);
+      timer.cancel();
+    };
+    return { cancel };
   }
 }
 
