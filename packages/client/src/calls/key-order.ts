@@ -19,6 +19,7 @@ import type { Session } from '../session/session.js';
 import { type KeySpan, overlap } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
 import type { GetOperation, Operation, WriteOperation } from './operation.js';
+import { WaitingLists } from './waiting-lists.js';
 
 export interface KeyOrderDeps {
   /** Whether the cluster knows `after`, and takes transactions in batches. Asked only when a session is open. */
@@ -32,6 +33,7 @@ export interface KeyOrderDeps {
 export class KeyOrder {
   readonly #deps: KeyOrderDeps;
   readonly #keys = new OpenKeys();
+  readonly #lists = new WaitingLists(this.#keys, whenOver);
   #inDoubt: WriteOperation[] = [];
 
   constructor(deps: KeyOrderDeps) {
@@ -54,6 +56,7 @@ export class KeyOrder {
     const keys = spans === undefined ? [this.#keys.open(request.key, false)] : this.#openAll(spans);
     operation.openKeys = keys;
     operation.isPending = true;
+    this.#lists.noteWrite(operation);
     for (const key of keys) {
       if (key.gets !== undefined) this.#readNow(key);
       if (key.lastWrite !== undefined && key.lastWrite !== operation) (operation.earlier ??= []).push(key.lastWrite);
@@ -126,13 +129,12 @@ export class KeyOrder {
 
   /** For a list: resolves when the writes that are pending now are over. Undefined if there are none. */
   untilWritten(span: KeySpan): Promise<void> | undefined {
-    const writes = this.#keys.overlapping(span).flatMap(({ lastWrite }) => lastWrite ?? []);
-    return writes.length === 0 ? undefined : new Promise((resolve) => whenOver(writes, resolve));
+    return this.#lists.wait(span);
   }
 
   isBeingWritten(key: Uint8Array): boolean {
     return (
-      !this.#keys.isEmpty && this.#keys.overlapping({ bytes: key, isPrefix: false }).some(({ lastWrite }) => lastWrite)
+      this.#keys.size > 0 && this.#keys.overlapping({ bytes: key, isPrefix: false }).some(({ lastWrite }) => lastWrite)
     );
   }
 

@@ -8,13 +8,15 @@ const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 5, siz
 const nameOf = ({ bytes, isPrefix }: KeySpan): string => `${Buffer.from(bytes)}${isPrefix ? '*' : ''}`;
 
 test('the table has each key and prefix once, until it is closed, and finds those that overlap a prefix', () => {
-  const changes = fc.array(fc.tuple(text, fc.boolean(), fc.nat(3)), { maxLength: 300, size: 'max' });
+  const changes = fc.array(fc.tuple(text, fc.boolean(), fc.nat(3)), { maxLength: 600, size: 'max' });
   const property = fc.property(changes, text, (all, prefix) => {
     const [table, model] = [new OpenKeys(), new Map<string, OpenKey>()];
     for (const [key, isPrefix, dice] of all) {
       const open = table.open(Buffer.from(key), isPrefix);
       assert.equal(model.get(nameOf(open)) ?? open, open);
       model.set(nameOf(open), open);
+      // A large table that is asked often gets an index.
+      table.overlapping({ bytes: Buffer.from(prefix), isPrefix: true });
       if (dice > 0) continue;
       model.delete(nameOf(open));
       table.closeIfIdle(open);

@@ -23,8 +23,12 @@ export interface OpenKey extends KeySpan {
 const BUCKETS_MIN = 16;
 /** An empty table with more buckets gives them back. */
 const BUCKETS_KEPT = 4_096;
-/** From so many open prefixes on, an index costs less than a look at all entries for each. */
-const MANY_PREFIXES = 32;
+/** A table with fewer entries has no index. */
+const INDEXED_SIZE_MIN = 64;
+/** An index for one length of prefixes costs as much as this many looks at all entries. */
+const SCANS_MAX = 32;
+
+type Index = Map<number, Set<OpenKey>>;
 
 export class OpenKeys {
   #buckets = newBuckets(BUCKETS_MIN);
@@ -32,15 +36,20 @@ export class OpenKeys {
   #prefixes = 0;
   /** The lengths of the prefixes since there were none. */
   readonly #lengths = new Set<number>();
-  /** While there are many prefixes: the entries by the hash of their beginning, for each of those lengths. */
-  #byBeginning: Map<number, Set<OpenKey>> | undefined = undefined;
+  /** For each length of a prefix, how often all entries were looked at since the table was small. */
+  readonly #scans = new Map<number, number>();
+  /** For each length that was asked for too often: the entries by the hash of that many bytes. */
+  readonly #indexes = new Map<number, Index>();
 
   /** Finds the entry, or adds one. That of a key begins with the last write of a prefix that has the key. */
   open(bytes: Uint8Array, isPrefix: boolean): OpenKey {
     const hash = hashOf(bytes, bytes.length);
     const known = this.#find(hash, bytes, bytes.length, isPrefix);
     if (known !== undefined) return known;
-    if (isPrefix) this.#addPrefix(bytes.length);
+    if (isPrefix) {
+      this.#prefixes += 1;
+      this.#lengths.add(bytes.length);
+    }
     const at = hash & (this.#buckets.length - 1);
     const next = this.#buckets[at];
     // The entry can outlive the call that has lent the bytes of a prefix.
@@ -58,9 +67,8 @@ export class OpenKeys {
     this.#buckets[at] = key;
     this.#size += 1;
     if (this.#size > this.#buckets.length) this.#grow();
-    if (this.#prefixes === 0) return key;
-    this.#index(key, this.#lengths, 'add');
-    if (isPrefix) return key;
+    if (this.#indexes.size > 0) for (const [length, index] of this.#indexes) changeIndex(index, length, key, 'add');
+    if (this.#prefixes === 0 || isPrefix) return key;
     // The shortest prefix has the latest write, because each write of a longer one is also its write.
     key.lastWrite = this.#prefixesOf(bytes).find(({ lastWrite }) => lastWrite !== undefined)?.lastWrite;
     key.lastWrite?.openKeys?.push(key);
@@ -80,23 +88,26 @@ export class OpenKeys {
     }
     this.#size -= 1;
     if (this.#size === 0 && this.#buckets.length > BUCKETS_KEPT) this.#buckets = newBuckets(BUCKETS_MIN);
-    this.#index(key, this.#lengths, 'delete');
-    if (!key.isPrefix || (this.#prefixes -= 1) > 0) return;
-    this.#lengths.clear();
-    this.#byBeginning = undefined;
+    if (key.isPrefix && (this.#prefixes -= 1) === 0) this.#lengths.clear();
+    if (this.#scans.size === 0) return;
+    for (const [length, index] of this.#indexes) changeIndex(index, length, key, 'delete');
+    if (this.#size >= INDEXED_SIZE_MIN) return;
+    this.#scans.clear();
+    this.#indexes.clear();
   }
 
-  get isEmpty(): boolean {
-    return this.#size === 0;
+  get size(): number {
+    return this.#size;
   }
 
-  /** An entry may be there twice. For a prefix, this looks at all entries, unless it is one of many open ones. */
+  /** An entry may be there twice. For a prefix, this looks at all entries, until an index costs less. */
   overlapping(span: KeySpan): OpenKey[] {
     const { bytes, isPrefix } = span;
     const hash = hashOf(bytes, bytes.length);
     if (!isPrefix) return this.#prefixesOf(bytes).concat(this.#find(hash, bytes, bytes.length, false) ?? []);
-    if (this.#byBeginning === undefined || !this.#lengths.has(bytes.length)) return this.#scan(span);
-    return this.#prefixesOf(bytes).concat([...(this.#byBeginning.get(hash) ?? [])].filter((key) => overlap(key, span)));
+    const index = this.#indexes.get(bytes.length) ?? this.#indexIfDue(bytes.length);
+    if (index === undefined) return this.#scan(span);
+    return this.#prefixesOf(bytes).concat([...(index.get(hash) ?? [])].filter((key) => overlap(key, span)));
   }
 
   #scan(span: KeySpan): OpenKey[] {
@@ -125,26 +136,15 @@ export class OpenKeys {
     return found.sort((a, b) => a.bytes.length - b.bytes.length);
   }
 
-  #addPrefix(length: number): void {
-    const isKnown = this.#byBeginning !== undefined && this.#lengths.has(length);
-    this.#prefixes += 1;
-    this.#lengths.add(length);
-    if (isKnown || (this.#byBeginning === undefined && this.#prefixes < MANY_PREFIXES)) return;
-    const lengths = this.#byBeginning === undefined ? this.#lengths : [length];
-    this.#byBeginning ??= new Map();
-    for (const key of this.#scan(spanOf({}))) this.#index(key, lengths, 'add');
-  }
-
-  #index(key: OpenKey, lengths: Iterable<number>, change: 'add' | 'delete'): void {
-    if (this.#byBeginning === undefined) return;
-    for (const length of lengths) {
-      if (length > key.bytes.length) continue;
-      const hash = hashOf(key.bytes, length);
-      const keys = this.#byBeginning.get(hash) ?? new Set();
-      keys[change](key);
-      if (keys.size === 0) this.#byBeginning.delete(hash);
-      else this.#byBeginning.set(hash, keys);
-    }
+  #indexIfDue(length: number): Index | undefined {
+    if (this.#size < INDEXED_SIZE_MIN) return undefined;
+    const scans = (this.#scans.get(length) ?? 0) + 1;
+    this.#scans.set(length, scans);
+    if (scans <= SCANS_MAX) return undefined;
+    const index: Index = new Map();
+    for (const key of this.#scan(spanOf({}))) changeIndex(index, length, key, 'add');
+    this.#indexes.set(length, index);
+    return index;
   }
 
   #grow(): void {
@@ -160,6 +160,15 @@ export class OpenKeys {
     }
     this.#buckets = buckets;
   }
+}
+
+function changeIndex(index: Index, length: number, key: OpenKey, change: 'add' | 'delete'): void {
+  if (length > key.bytes.length) return;
+  const hash = hashOf(key.bytes, length);
+  const keys = index.get(hash) ?? new Set();
+  keys[change](key);
+  if (keys.size === 0) index.delete(hash);
+  else index.set(hash, keys);
 }
 
 function newBuckets(count: number): (OpenKey | undefined)[] {

@@ -31,7 +31,11 @@ export const orderBugs = {
   listDoesNotWait: {
     story: 'client: a list does not wait for earlier writes',
     changes: [
-      { file: KEY_ORDER, find: 'return writes.length === 0 ?', replace: 'return planted || writes.length === 0 ?' },
+      {
+        file: KEY_ORDER,
+        find: 'return this.#lists.wait(span);',
+        replace: 'return planted ? undefined : this.#lists.wait(span);',
+      },
     ],
   },
   unknownWriteForgotten: {
