@@ -134,15 +134,16 @@ async function expectRoom(incident: Incident, { level = 1, overfilled }: Moves):
   const { calls, checks, cluster, script, signals } = incident.deps;
   const leaving = [...checks.registry.nodes.values()].find(({ state }) => state === 'leaving');
   if (leaving !== undefined) script.end('leaves end', `node ${leaving.nodeId} is still leaving`);
+  const excused = overfilled && !(await hasTaker(incident, overfilled)) ? overfilled.nodeId : 0;
   for (const machine of calls.up) {
     const shares = [await memoryOf(calls, machine), diskOf(machine)].map((one) => one.liveBytes / one.limitBytes);
     const [memory, disk] = shares.map((share) => share.toFixed(2));
     const figures = `the keys of ${machine.name} take ${memory} of its memory, and ${disk} of its disk`;
     cluster.log.add('--', figures);
-    if (Math.max(...shares) > level + ESTIMATE_ERROR) script.end('copies leave room', `${figures}; allowed: ${level}`);
+    if (Math.max(...shares) > level + ESTIMATE_ERROR && machine.nodeId !== excused)
+      script.end('copies leave room', `${figures}; allowed: ${level}`);
   }
   const health = await signals.health();
-  const excused = overfilled && !(await hasTaker(incident, overfilled)) ? overfilled.nodeId : 0;
   if (health?.problems.some(({ code, nodeId }) => ['MEMORY_FULL', 'DISK_FULL'].includes(code) && nodeId !== excused))
     script.end('copies leave room', `a node stays full: ${health?.warnings.join('; ')}`);
   const { placement } = checks.registry;
@@ -156,7 +157,7 @@ async function expectRoom(incident: Incident, { level = 1, overfilled }: Moves):
     );
 }
 
-/** Whether another node has room for an average replica of this one. A copy must leave half a reserve more of a disk. */
+/** Whether another node has room for an average replica of this one. A copy must leave 1.5 reserves of a disk free. */
 async function hasTaker(incident: Incident, giver: Machine): Promise<boolean> {
   const { calls } = incident.deps;
   const replicas = replicasOn(incident, [giver]);
