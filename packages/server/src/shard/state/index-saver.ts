@@ -64,7 +64,7 @@ export class IndexSaver {
     while (await this.#pauses.wait(this.#pace.lookMs)) await this.#lookAtAll();
   }
 
-  /** A function of its own, because one that waits keeps its variables, and so a replica that is deleted meanwhile. */
+  /** This is a separate function, because a waiting function keeps its variables. They could hold a deleted replica. */
   async #lookAtAll(): Promise<void> {
     for (const replica of [...this.#deps.loop.all]) await this.#look(replica);
   }

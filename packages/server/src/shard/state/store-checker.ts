@@ -63,7 +63,7 @@ export class StoreChecker {
     while (await this.#pauses.wait(intervalMs)) await this.#checkAll();
   }
 
-  /** A function of its own, because one that waits keeps its variables, and so a replica that is deleted meanwhile. */
+  /** This is a separate function, because a waiting function keeps its variables. They could hold a deleted replica. */
   async #checkAll(): Promise<void> {
     const { clock, log, loop, metrics } = this.#deps;
     const startedMs = clock.nowMs();
