@@ -33,7 +33,7 @@ export interface KeyOrderDeps {
 export class KeyOrder {
   readonly #deps: KeyOrderDeps;
   readonly #keys = new OpenKeys();
-  readonly #lists = new WaitingLists(this.#keys, whenOver);
+  readonly #lists = new WaitingLists(this.#keys, (writes) => new Promise((resolve) => whenOver(writes, resolve)));
   #inDoubt: WriteOperation[] = [];
 
   constructor(deps: KeyOrderDeps) {
@@ -114,6 +114,7 @@ export class KeyOrder {
       if (key.reads === 0) wake(key);
       this.#keys.closeIfIdle(key);
     }
+    this.#lists.trim();
   }
 
   /** Call this before writes are sent. */
@@ -127,7 +128,7 @@ export class KeyOrder {
     }
   }
 
-  /** For a list: resolves when the writes that are pending now are over. Undefined if there are none. */
+  /** For a list: resolves when the writes that are pending now are over. May be undefined if there are none. */
   untilWritten(span: KeySpan): Promise<void> | undefined {
     return this.#lists.wait(span);
   }

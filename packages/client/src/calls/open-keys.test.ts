@@ -15,7 +15,7 @@ test('the table has each key and prefix once, until it is closed, and finds thos
       const open = table.open(Buffer.from(key), isPrefix);
       assert.equal(model.get(nameOf(open)) ?? open, open);
       model.set(nameOf(open), open);
-      // A large table that is asked often gets an index.
+      // A table that is asked often gets an index.
       table.overlapping({ bytes: Buffer.from(prefix), isPrefix: true });
       if (dice > 0) continue;
       model.delete(nameOf(open));
@@ -31,6 +31,14 @@ test('the table has each key and prefix once, until it is closed, and finds thos
     assert.deepEqual(ofKey.map(nameOf).sort(), [...model.keys()].filter(hasKey).sort());
   });
   fc.assert(property);
+});
+
+test('a table that has shrunk still finds its keys', () => {
+  const table = new OpenKeys();
+  const keys = Array.from({ length: 20_000 }, (_, at) => table.open(Buffer.from(`key/${at}`), false));
+  for (const key of keys.splice(100)) table.closeIfIdle(key);
+  for (const key of keys) assert.equal(table.open(key.bytes, false), key);
+  assert.equal(table.overlapping({ bytes: Buffer.from('key/'), isPrefix: true }).length, 100);
 });
 
 test('the span of a range has all its keys', () => {

@@ -21,10 +21,8 @@ export interface OpenKey extends KeySpan {
 }
 
 const BUCKETS_MIN = 16;
-/** An empty table with more buckets gives them back. */
+/** A nearly empty table with more buckets gives them back. */
 const BUCKETS_KEPT = 4_096;
-/** A table with fewer entries has no index. */
-const INDEXED_SIZE_MIN = 64;
 /** An index for one length of prefixes costs as much as this many looks at all entries. */
 const SCANS_MAX = 32;
 
@@ -36,10 +34,12 @@ export class OpenKeys {
   #prefixes = 0;
   /** The lengths of the prefixes since there were none. */
   readonly #lengths = new Set<number>();
-  /** For each length of a prefix, how often all entries were looked at since the table was small. */
+  /** For each length of a prefix, how often all entries were looked at. */
   readonly #scans = new Map<number, number>();
   /** For each length that was asked for too often: the entries by the hash of that many bytes. */
   readonly #indexes = new Map<number, Index>();
+  /** The entries that were removed since the first of those scans. */
+  #closed = 0;
 
   /** Finds the entry, or adds one. That of a key begins with the last write of a prefix that has the key. */
   open(bytes: Uint8Array, isPrefix: boolean): OpenKey {
@@ -66,7 +66,7 @@ export class OpenKeys {
     };
     this.#buckets[at] = key;
     this.#size += 1;
-    if (this.#size > this.#buckets.length) this.#grow();
+    if (this.#size > this.#buckets.length) this.#resize(4 * this.#buckets.length);
     if (this.#indexes.size > 0) for (const [length, index] of this.#indexes) changeIndex(index, length, key, 'add');
     if (this.#prefixes === 0 || isPrefix) return key;
     // The shortest prefix has the latest write, because each write of a longer one is also its write.
@@ -87,11 +87,14 @@ export class OpenKeys {
       before.next = key.next;
     }
     this.#size -= 1;
-    if (this.#size === 0 && this.#buckets.length > BUCKETS_KEPT) this.#buckets = newBuckets(BUCKETS_MIN);
+    const { length: buckets } = this.#buckets;
+    if (buckets > BUCKETS_KEPT && this.#size < buckets / 16) this.#resize(buckets / 4);
     if (key.isPrefix && (this.#prefixes -= 1) === 0) this.#lengths.clear();
     if (this.#scans.size === 0) return;
     for (const [length, index] of this.#indexes) changeIndex(index, length, key, 'delete');
-    if (this.#size >= INDEXED_SIZE_MIN) return;
+    // An index slows each call down, so it stays only until most entries have been replaced.
+    if ((this.#closed += 1) < this.#size) return;
+    this.#closed = 0;
     this.#scans.clear();
     this.#indexes.clear();
   }
@@ -137,7 +140,6 @@ export class OpenKeys {
   }
 
   #indexIfDue(length: number): Index | undefined {
-    if (this.#size < INDEXED_SIZE_MIN) return undefined;
     const scans = (this.#scans.get(length) ?? 0) + 1;
     this.#scans.set(length, scans);
     if (scans <= SCANS_MAX) return undefined;
@@ -147,8 +149,8 @@ export class OpenKeys {
     return index;
   }
 
-  #grow(): void {
-    const buckets = newBuckets(4 * this.#buckets.length);
+  #resize(count: number): void {
+    const buckets = newBuckets(count);
     for (const first of this.#buckets) {
       for (let key = first; key !== undefined; ) {
         const { next, hash } = key;

@@ -1,62 +1,77 @@
 /**
  * Holds a list until this client's earlier writes of its keys are over.
  *
- * Under overload, thousands of lists can each wait for thousands of writes. So a list waits for the last one with its
- * prefix, and for the writes that were made since.
+ * Under overload, thousands of lists can each wait for thousands of writes. So only the first list with a prefix looks
+ * at the open keys. A later one waits for the list before it, and for the writes that were made since.
  */
 import type { KeySpan } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
 import type { WriteOperation } from './operation.js';
 
 interface Wait {
-  readonly over: Promise<void>;
-  readonly writesSince: WriteOperation[];
+  /** Resolves when the last list may begin. Undefined if it has begun. */
+  over: Promise<void> | undefined;
+  /** The next list waits for these, too. */
+  writes: WriteOperation[];
 }
 
-type WhenOver = (writes: WriteOperation[], then: () => void) => void;
+type UntilOver = (writes: WriteOperation[]) => Promise<void>;
 
 export class WaitingLists {
   readonly #keys: OpenKeys;
-  readonly #whenOver: WhenOver;
-  readonly #prefixes = new OpenKeys();
-  /** That of the last list with each prefix. */
+  readonly #untilOver: UntilOver;
+  #prefixes = new OpenKeys();
   readonly #waits = new Map<OpenKey, Wait>();
+  /** The prefixes and writes that were added since `#waits` was empty. */
+  #added = 0;
 
   /** @param keys those of the client's open calls */
-  constructor(keys: OpenKeys, whenOver: WhenOver) {
+  constructor(keys: OpenKeys, untilOver: UntilOver) {
     this.#keys = keys;
-    this.#whenOver = whenOver;
+    this.#untilOver = untilOver;
   }
 
   /** Call it when a write is made. */
   noteWrite(write: WriteOperation): void {
-    if (this.#waits.size === 0) return;
+    if (this.#added === 0) return;
     const { spans = [{ bytes: write.request.key, isPrefix: false }] } = write;
     for (const prefix of spans.flatMap((span) => this.#prefixes.overlapping(span))) {
-      const count = this.#waits.get(prefix)?.writesSince.push(write) ?? 0;
-      // Most of them have ended, and would stay in memory. The next list can look at the open keys instead.
-      if (count > 2 * this.#keys.size) this.#forget(prefix);
+      this.#waits.get(prefix)?.writes.push(write);
+      this.#added += 1;
     }
+    this.trim();
   }
 
-  /** Resolves when the writes that are pending now are over. Undefined if there are none. */
+  /** Resolves when the writes that are pending now are over. May be undefined if there are none. */
   wait(span: KeySpan): Promise<void> | undefined {
     if (this.#keys.size === 0) return undefined;
+    this.trim();
     const prefix = this.#prefixes.open(span.bytes, span.isPrefix);
-    const last = this.#waits.get(prefix);
-    const writes = last?.writesSince ?? this.#keys.overlapping(span).flatMap(({ lastWrite }) => lastWrite ?? []);
-    if (writes.length === 0) {
-      if (last === undefined) this.#forget(prefix);
-      return last?.over;
-    }
-    const over = new Promise<void>((resolve) => this.#whenOver(writes, () => resolve(last?.over)));
-    this.#waits.set(prefix, { over, writesSince: [] });
-    void over.then(() => this.#waits.get(prefix)?.over === over && this.#forget(prefix));
+    const wait = this.#waits.get(prefix) ?? this.#add(prefix);
+    if (wait.writes.length === 0) return wait.over;
+    const over = Promise.all([wait.over, this.#untilOver(wait.writes.splice(0))]).then(() => {
+      if (wait.over === over) wait.over = undefined;
+    });
+    wait.over = over;
     return over;
   }
 
-  #forget(prefix: OpenKey): void {
-    this.#waits.delete(prefix);
-    this.#prefixes.closeIfIdle(prefix);
+  /** Forgets everything if it is much more than the open keys. Call it when a call has ended. */
+  trim(): void {
+    if (this.#added <= 2 * this.#keys.size) return;
+    for (const wait of this.#waits.values()) wait.writes = [];
+    this.#waits.clear();
+    this.#prefixes = new OpenKeys();
+    this.#added = 0;
+  }
+
+  #add(prefix: OpenKey): Wait {
+    const wait = {
+      over: undefined,
+      writes: this.#keys.overlapping(prefix).flatMap(({ lastWrite }) => lastWrite ?? []),
+    };
+    this.#waits.set(prefix, wait);
+    this.#added += 1;
+    return wait;
   }
 }
