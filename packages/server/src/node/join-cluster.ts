@@ -42,6 +42,7 @@ export interface Search {
   readonly signal: AbortSignal | undefined;
   /** Opens the ports that tell clients and probes what the node waits for. */
   readonly openPorts: () => Promise<WaitingPorts>;
+  readonly bootstrapCheckMs?: number | undefined;
 }
 
 /** A node that its cluster knows. The caller closes `data` and `sockets`. */
@@ -197,11 +198,12 @@ async function refuseWhenPromised(directory: MemberData, { dataDir }: ResolvedNo
 /** The disk may be new or not mounted. The other members then still connect to the peer address of this node. */
 async function refuseWhenExpected({ env, options, search }: Joining, { listener, self }: NodeSockets): Promise<void> {
   if (isLoopback((options.advertisePeerAddress ?? options.peerAddress).host)) return;
-  const text = `checking for ${LISTEN_MS / 1000} seconds that no running cluster has a member at this address`;
+  const { bootstrapCheckMs = LISTEN_MS } = search;
+  const text = `checking for ${bootstrapCheckMs / 1000} seconds that no running cluster has a member at this address`;
   env.log.info(text);
   (await search.openPorts()).reportWait(text);
   const isOver = () => listener.lastHello !== undefined || search.signal?.aborted === true;
-  await waitUntil(env.clock, env.clock.nowMs() + LISTEN_MS, isOver);
+  await waitUntil(env.clock, env.clock.nowMs() + bootstrapCheckMs, isOver);
   search.signal?.throwIfAborted();
   if (listener.lastHello === undefined) return;
   const { nodeId, clusterId } = listener.lastHello;

@@ -30,6 +30,8 @@ export interface StartDeps {
   readonly probe?: ProcessProbe | undefined;
   /** Members of the shards of a new cluster; the same on all nodes. Default: all configured nodes vote. */
   readonly firstMembers?: FirstMembers | undefined;
+  /** How long `bootstrap` listens for members of a running cluster. Default: the constant in `join-cluster.ts`. */
+  readonly bootstrapCheckMs?: number | undefined;
   /** When a store is rewritten to free disk space. Default: the constants in `store-rewriter.ts`. */
   readonly rewrite?: RewriteOptions | undefined;
   /** The steps of the background check of the stores. Default: the constants in `store-checker.ts`. */

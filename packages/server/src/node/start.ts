@@ -116,7 +116,7 @@ async function startOnce(
     // The data directory says who this node is. A new node creates its cluster or waits until one admits it; meanwhile
     // its ports say so.
     const openPorts = async () => (waitingPorts = await openWaitingPorts(security, metrics, given));
-    joined = await joinCluster(env, given, { signal, openPorts });
+    joined = await joinCluster(env, given, { signal, openPorts, bootstrapCheckMs: deps.bootstrapCheckMs });
     waitingPorts?.joined();
     // The log is read to its end, because writes there count even if the process was killed.
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);

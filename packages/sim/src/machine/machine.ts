@@ -207,6 +207,8 @@ export class Machine {
         bytes: 4 * 1024 * 1024,
         ageMsMax: this.#deps.knobs.flushAgeMs,
       },
+      // Otherwise the first seven seconds of faults would meet no cluster.
+      bootstrapCheckMs: this.#wasFormed ? undefined : 0,
       rewrite,
       checkPace,
       savePace: this.#deps.knobs.storeCheckMs === 0 ? undefined : savePace,
