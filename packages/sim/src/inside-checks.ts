@@ -38,9 +38,10 @@ export class InsideChecks {
    * The node of a machine has started. In a static cluster, the others may not know it yet, and then it takes no part.
    */
   runs(machine: Machine, nowMs: number): void {
-    const { node, nodeId, directory } = machine;
+    const { node, directory } = machine;
     this.corrupt.runs(machine, nowMs);
-    const { state, clusterId } = node?.status() ?? {};
+    // Not the id of the machine, which never becomes one that it has lost.
+    const { state, clusterId, nodeId = 0 } = node?.status() ?? {};
     if (state === 'running' && clusterId !== undefined) this.identities.runs({ nodeId, clusterId, directory });
   }
 

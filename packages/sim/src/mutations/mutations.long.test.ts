@@ -74,7 +74,7 @@ test('a node that cuts damaged entries away is found when they are needed', asyn
 test('a machine that lost its data and gets its old id again is found', async () => {
   const named: string[] = [];
   await withBug('wipedNodeVotes', async () => {
-    for (let seed = 1; seed <= 3 && named.length === 0; seed += 1) {
+    for (let seed = 1; seed <= 3 && !named.includes('one node per id'); seed += 1) {
       const fixed = { nodes: 3, founding: 'bootstrap', faults: ['wipe'], failpoints: [], thinkMs: 500 } as const;
       const { violations } = await runSeed(seed, { fixed, goesOnAfterBugs: true });
       named.push(...violations.map(({ checker }) => checker));
