@@ -49,12 +49,14 @@ const DUE_SCAN_COST_MAX = 2_000;
  */
 const IN_ORDER_MIN = 32;
 
+/** It keeps the memory around its last record, so all shards share one. */
+const reusedRow = new ReusedRow();
+
 /** Reads a shard's state. */
 export class Reader {
   readonly #state: ShardState;
   readonly #walker: ChainWalker;
   readonly #rows = new RowReader();
-  readonly #reused = new ReusedRow();
 
   constructor(state: ShardState) {
     this.#state = state;
@@ -75,7 +77,7 @@ export class Reader {
   /** The same as a row of a scan. */
   peek(key: Uint8Array, revision: number | undefined): ScannedRow | undefined {
     const record = this.#recordOf(key, revision, SUB_END);
-    return record && this.#reused.read(record);
+    return record && reusedRow.read(record);
   }
 
   #recordOf(key: Uint8Array, revision: number | undefined, subEnd: number): Uint8Array | undefined {
@@ -91,11 +93,11 @@ export class Reader {
   }
 
   /**
-   * The same without copies: each row is valid only while `take` runs, which must read nothing else. If it returns
-   * false, the slice ends before that row.
+   * The same without copies: each row is valid only while `take` runs, which must read nothing else, in any shard.
+   * If it returns false, the slice ends before that row.
    */
   scan(range: KeyRange, options: RangeOptions, take: (row: ScannedRow) => boolean): SliceEnd {
-    return this.#scan(range, options, (record) => this.#reused.read(record), take);
+    return this.#scan(range, options, (record) => reusedRow.read(record), take);
   }
 
   #scan<Read extends Row>(

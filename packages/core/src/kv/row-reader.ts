@@ -5,16 +5,17 @@ import { KeyValueReader } from './key-value.js';
 import type { Row, ScannedRow } from './read-types.js';
 import { RECORD_HEADER_BYTES, recordDeadline } from './record.js';
 
+/** It keeps the memory around its last record, so all shards share one. */
+const lastKeyValue = new KeyValueReader();
+
 /** Creates rows whose bytes are views of their records. */
 export class RowReader {
-  readonly #keyValue = new KeyValueReader();
-
   /**
    * The row of a record. With `knownKey` it has that key and an empty `keyValue`, which saves two views.
    * @throws CorruptError
    */
   read(record: Uint8Array, knownKey?: Uint8Array): Row {
-    const fields = readFields(this.#keyValue, record);
+    const fields = readFields(lastKeyValue, record);
     return {
       keyValue: knownKey === undefined ? record.subarray(RECORD_HEADER_BYTES) : EMPTY_BYTES,
       key: knownKey ?? record.subarray(fields.keyStart, fields.keyEnd),
