@@ -145,13 +145,8 @@ test('a leader with a corrupt state transfers leadership and stops', async () =>
     cluster.depsOf = (node) => ({ ...wrong.depsOf(node, often), firstMembers: allVote(3) });
     const victim = await cluster.start(id);
     await victim.ready();
-    // It leads again only by chance, so the others are stopped for a while.
-    for (let attempt = 0; attempt < 20 && (await cluster.leader()) !== victim; attempt += 1) {
-      const other = (await cluster.leader()).status().nodeId;
-      await cluster.stop(other);
-      await waitFor(() => (defaultShardOf(victim).leader === undefined ? undefined : true), 'a leader');
-      await cluster.start(other);
-    }
+    await victim.cluster.transferLeader(id);
+    await waitFor(() => defaultShardOf(victim).role === 'leader' || undefined, 'its leadership');
     assert.equal(await cluster.leader(), victim);
     wrong.corrupt();
     await putSoon(victim, 'told wrong');
