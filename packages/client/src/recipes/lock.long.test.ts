@@ -15,8 +15,8 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
   const kv = start();
   const clients = numbers(programs).map(() => start());
   const holder = await kv.lock(name, { ttl: TTL });
-  const giveUp = new AbortController();
-  setMaxListeners(0, giveUp.signal);
+  const giveUps = clients.map(() => new AbortController());
+  setMaxListeners(0, ...giveUps.map(({ signal }) => signal));
   const served: { at: number; token: number }[] = [];
   const leasesBefore = new Set((await kv.leases()).map(({ id }) => id));
   const bytesBefore = traffic.bytes;
@@ -29,12 +29,15 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
       holders -= 1;
     };
     const client = clients[at % programs] ?? assert.fail();
-    if (at % 3 === 1) return failure(client.withLock(name, run, { ttl: TTL, signal: giveUp.signal }));
+    if (at % 3 === 1) return failure(client.withLock(name, run, { ttl: TTL, signal: giveUps[at % programs]?.signal }));
     return client.withLock(name, run, { ttl: TTL });
   });
   await untilCount(kv, `locks/${name}/`, waiters + 1);
-  giveUp.abort();
-  await Promise.all(calls.filter((_, at) => at % 3 === 1));
+  // If all programs gave up at once, one race would decide for all waiters whether they look once or twice.
+  for (const [program, giveUp] of giveUps.entries()) {
+    giveUp.abort();
+    await Promise.all(calls.filter((_, at) => at % 3 === 1 && at % programs === program));
+  }
   await holder.release();
   await Promise.all(calls);
   const bytes = traffic.bytes - bytesBefore;
