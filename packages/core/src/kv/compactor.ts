@@ -44,11 +44,13 @@ export function noteCompaction(state: ShardState, revision: number): void {
   state.isCompacting = true;
 }
 
+/** It keeps the memory around its last record, so all shards share one. */
+const lastKeyValue = new KeyValueReader();
+
 /** Removes compacted records. */
 export class Compactor {
   readonly #state: ShardState;
   readonly #links = new RecordLinks();
-  readonly #keyValue = new KeyValueReader();
 
   constructor(state: ShardState) {
     this.#state = state;
@@ -111,9 +113,9 @@ export class Compactor {
     const { previousMain, previousSub } = this.#links;
     let tombstoneKey: Uint8Array | undefined;
     if (isTombstone(record)) {
-      if (!this.#keyValue.read(record, RECORD_HEADER_BYTES, record.length))
+      if (!lastKeyValue.read(record, RECORD_HEADER_BYTES, record.length))
         throw new CorruptError(`record ${main}.${sub} is malformed`);
-      tombstoneKey = cloneBytes(record, this.#keyValue.keyStart, this.#keyValue.keyEnd);
+      tombstoneKey = cloneBytes(record, lastKeyValue.keyStart, lastKeyValue.keyEnd);
     }
     return { main, sub, previousMain, previousSub, tombstoneKey };
   }

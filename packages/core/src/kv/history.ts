@@ -55,7 +55,6 @@ export interface HistoryOptions {
 export class History {
   readonly #state: ShardState;
   readonly #rows = new RowReader();
-  readonly #record = new VisitedRecord();
 
   constructor(state: ShardState) {
     this.#state = state;
@@ -72,6 +71,10 @@ export class History {
    * a command, all records of that command may have been visited.
    */
   slice(options: HistoryOptions, visit: (record: HistoryRecord) => boolean): Revision {
+    return this.#slice(options, visit);
+  }
+
+  #slice(options: HistoryOptions, visit: (record: VisitedRecord) => boolean): Revision {
     const { currentRevision, compactRevision, ring, store } = this.#state;
     const { from } = options;
     if (options.withCompacted !== true && from.main < this.firstRevision)
@@ -79,6 +82,8 @@ export class History {
     const end = earlier(options.until, { main: currentRevision + 1, sub: 0 });
     const recordsMax = options.recordsMax ?? HISTORY_SLICE_RECORDS_MAX;
     const bytesMax = options.bytesMax ?? HISTORY_SLICE_BYTES_MAX;
+    // It keeps the memory around its last record, so it lasts only for this slice.
+    const visited = new VisitedRecord();
     let records = 0;
     let bytes = 0;
     let isEnough = false;
@@ -91,18 +96,18 @@ export class History {
       }
       records += 1;
       bytes += record.length;
-      this.#record.show(main, sub, record);
+      visited.show(main, sub, record);
       // Look at the next record, to see whether it has the same revision.
-      isEnough = !visit(this.#record);
+      isEnough = !visit(visited);
       return true;
     };
     const { oldestMain, oldestSub } = ring;
     const ringStart = { main: oldestMain, sub: oldestSub };
     if (isBefore(from.main, from.sub, ringStart) && isBefore(from.main, from.sub, end)) {
-      this.#record.isStored = true;
+      visited.isStored = true;
       store.scan(from.main, from.sub, (main, sub, record) => isBefore(main, sub, ringStart) && take(main, sub, record));
     }
-    this.#record.isStored = false;
+    visited.isStored = false;
     if (next === undefined) ring.scan(from.main, from.sub, take);
     if (next !== undefined) return next;
     return isBefore(from.main, from.sub, end) ? end : from;
@@ -111,9 +116,9 @@ export class History {
   /** Like {@link History.slice}, for sizes. `from` must be above the compactRevision, so that replaced records exist. */
   sizes(from: Revision, until: Revision, visit: SizeVisitor): Revision {
     const found: (Revision & { bytes: number; isLive: boolean; previous: Revision })[] = [];
-    const next = this.slice({ from, until, recordsMax: SIZES_SLICE_RECORDS_MAX }, (record) => {
+    const next = this.#slice({ from, until, recordsMax: SIZES_SLICE_RECORDS_MAX }, (record) => {
       const { main, sub, previous } = record;
-      found.push({ main, sub, previous, bytes: this.#record.size, isLive: !record.isTombstone });
+      found.push({ main, sub, previous, bytes: record.size, isLive: !record.isTombstone });
       return true;
     });
     let readBytes = 0;
