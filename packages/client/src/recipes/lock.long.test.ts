@@ -10,7 +10,12 @@ const TTL = '1h';
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
 /** Queues the waiters behind a holder, lets every third give up, and serves the others. Resolves with the bytes. */
-async function serveLine({ start, traffic }: Programs, programs: number, waiters: number): Promise<number> {
+async function serveLine(
+  { start, traffic }: Programs,
+  programs: number,
+  waiters: number,
+  isTogether = false,
+): Promise<number> {
   const name = `${programs}-${waiters}`;
   const kv = start();
   const clients = numbers(programs).map(() => start());
@@ -33,7 +38,8 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
     return client.withLock(name, run, { ttl: TTL });
   });
   await untilCount(kv, `locks/${name}/`, waiters + 1);
-  // If all programs gave up at once, one race would decide for all waiters whether they look once or twice.
+  // If all programs give up together, one race decides whether the others look once or twice, and so the bytes vary.
+  if (isTogether) for (const giveUp of giveUps) giveUp.abort();
   for (const [program, giveUp] of giveUps.entries()) {
     giveUp.abort();
     await Promise.all(calls.filter((_, at) => at % 3 === 1 && at % programs === program));
@@ -67,6 +73,10 @@ for (const [spread, programsFor] of [
     assert.ok(many < 13 * few, `${few} and ${many} bytes`);
   });
 }
+
+test('the others keep their order if the waiters of many programs give up together', async (t) => {
+  assert.ok((await serveLine(await programsOnNode(t), 300, 300, true)) > 0);
+});
 
 test('waiters of one program share one lease', async (t) => {
   const kv = (await programsOnNode(t)).start();

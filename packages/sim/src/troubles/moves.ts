@@ -19,6 +19,8 @@ const KEYSPACE = 'orders';
 const ESTIMATE_ERROR = 0.02;
 /** The odd node would get this full if it kept its replicas. */
 const GROWN_SHARE = 1.15;
+/** The run adds whole keys, and sizes them for only one of memory and disk. */
+const GROWN_ERROR = 0.1;
 /** A full node gives replicas away until it is below this. */
 const RELIEVED_SHARE = 0.94;
 /** How full the keys of a keyspace that begins with one shard make the average node. */
@@ -140,8 +142,9 @@ async function expectRoom(incident: Incident, { level = 1, overfilled }: Moves):
     const [memory, disk] = shares.map((share) => share.toFixed(2));
     const figures = `the keys of ${machine.name} take ${memory} of its memory, and ${disk} of its disk`;
     cluster.log.add('--', figures);
-    if (Math.max(...shares) > level + ESTIMATE_ERROR && machine.nodeId !== excused)
-      script.end('copies leave room', `${figures}; allowed: ${level}`);
+    const allowed = machine.nodeId === excused ? GROWN_SHARE + GROWN_ERROR : level;
+    if (Math.max(...shares) > allowed + ESTIMATE_ERROR)
+      script.end('copies leave room', `${figures}; allowed: ${allowed}`);
   }
   const health = await signals.health();
   if (health?.problems.some(({ code, nodeId }) => ['MEMORY_FULL', 'DISK_FULL'].includes(code) && nodeId !== excused))
