@@ -14,7 +14,7 @@
 import { cloneBytes } from '../base/bytes.js';
 import { isTombstone, RECORD_HEADER_BYTES, RecordLinks } from './record.js';
 import { CorruptError } from './errors.js';
-import { KeyValueReader } from './key-value.js';
+import { lastKeyValue } from './row-reader.js';
 import { encodeRevisionKey } from './revision.js';
 import { SIDE_ROW_MAIN } from './side-row.js';
 import type { ShardState } from './shard-state.js';
@@ -43,9 +43,6 @@ export function noteCompaction(state: ShardState, revision: number): void {
   state.compactRevision = revision;
   state.isCompacting = true;
 }
-
-/** It keeps the memory around its last record, so all shards share one. */
-const lastKeyValue = new KeyValueReader();
 
 /** Removes compacted records. */
 export class Compactor {

@@ -24,7 +24,7 @@ const reads: Record<string, (machine: StateMachine, shard: Bench) => unknown> = 
     shard.apply(encodePut(KEY, KEY));
     shard.apply(encodeCompact(machine.currentRevision));
     shard.flush();
-    machine.compactSlice();
+    return machine.compactSlice();
   },
 };
 
@@ -33,7 +33,7 @@ function readAndFree(shard: Bench, read: (typeof reads)[string]): WeakRef<object
   shard.apply(encodePut(KEY, KEY));
   shard.flush();
   const arena = new WeakRef(shard.machine.peek(KEY)?.keyValue.buffer ?? assert.fail('the key is missing'));
-  read(shard.machine, shard);
+  assert.ok(read(shard.machine, shard));
   shard.machine.limitRing(Number.POSITIVE_INFINITY, 0);
   shard.apply(encodePut(bytes('other'), KEY));
   shard.flush();

@@ -32,6 +32,8 @@ export interface HistoryRecord {
   readonly isTombstone: boolean;
   /** Whether the key was deleted because it or its lease expired. */
   readonly isExpired: boolean;
+  /** The bytes of the whole record. */
+  readonly size: number;
   readonly key: Uint8Array;
   /** Created on each access. */
   readonly row: Row;
@@ -71,10 +73,6 @@ export class History {
    * a command, all records of that command may have been visited.
    */
   slice(options: HistoryOptions, visit: (record: HistoryRecord) => boolean): Revision {
-    return this.#slice(options, visit);
-  }
-
-  #slice(options: HistoryOptions, visit: (record: VisitedRecord) => boolean): Revision {
     const { currentRevision, compactRevision, ring, store } = this.#state;
     const { from } = options;
     if (options.withCompacted !== true && from.main < this.firstRevision)
@@ -116,7 +114,7 @@ export class History {
   /** Like {@link History.slice}, for sizes. `from` must be above the compactRevision, so that replaced records exist. */
   sizes(from: Revision, until: Revision, visit: SizeVisitor): Revision {
     const found: (Revision & { bytes: number; isLive: boolean; previous: Revision })[] = [];
-    const next = this.#slice({ from, until, recordsMax: SIZES_SLICE_RECORDS_MAX }, (record) => {
+    const next = this.slice({ from, until, recordsMax: SIZES_SLICE_RECORDS_MAX }, (record) => {
       const { main, sub, previous } = record;
       found.push({ main, sub, previous, bytes: record.size, isLive: !record.isTombstone });
       return true;

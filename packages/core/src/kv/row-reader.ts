@@ -6,7 +6,7 @@ import type { Row, ScannedRow } from './read-types.js';
 import { RECORD_HEADER_BYTES, recordDeadline } from './record.js';
 
 /** It keeps the memory around its last record, so all shards share one. */
-const lastKeyValue = new KeyValueReader();
+export const lastKeyValue = new KeyValueReader();
 
 /** Creates rows whose bytes are views of their records. */
 export class RowReader {
