@@ -1,4 +1,5 @@
 /** One keyspace that is filled: what its program does with the real client, and what the operator does about it. */
+import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { type Client, ClientError, type Kv, type SetOptions } from '@kvorum/client';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { WarningCode } from '@kvorum/server/internal/env/warnings.js';
@@ -18,6 +19,7 @@ import { MIB } from './room-knobs.js';
 /** The least that a node accepts; keys get {@link DATA_BYTES} of it. */
 const SMALL_BYTES = 64 * MIB;
 export const DATA_BYTES = 8 * MIB;
+const COMPACT_AGAIN_MS = 60_000;
 /** The least time between two steps of a filling. */
 const STEP_MS = 100;
 const expectedCodes: ReadonlySet<string> = new Set([...passingCodes, 'NO_SPACE', 'COMPACTED']);
@@ -86,7 +88,7 @@ export class Filling {
     if (keyspace === 'default') {
       await this.setQuota('none');
       for (const prefix of ['{', 'queues/']) await this.deleteKeys(prefix);
-      await this.compact();
+      await this.compactAll();
     }
     this.restartProgram();
     await this.atNode('drop', async ({ node: { cluster } }) => {
@@ -163,6 +165,12 @@ export class Filling {
 
   deleteKeys(prefix: string): Promise<unknown> {
     return this.repeat('room can be freed', `delete ${prefix}`, (kv) => kv.deletePrefix(prefix));
+  }
+
+  /** The command says to try again later. A delete that timed out leaves a list that holds its revision. */
+  async compactAll(): Promise<void> {
+    for (let waitedMs = 0; !(await this.compact()) && waitedMs <= HELD_MS_MAX; waitedMs += COMPACT_AGAIN_MS)
+      await this.sleep(COMPACT_AGAIN_MS);
   }
 
   /** As `kvorum compact` does it. False if a list or a watch has kept some of the history. */

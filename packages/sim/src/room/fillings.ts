@@ -4,7 +4,6 @@
  */
 import { START_WORKERS } from '@kvorum/server/internal/cluster/health/words.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
-import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import { SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
@@ -29,7 +28,6 @@ const COMPACTS_WITHIN_MS = 3_000;
 const PAUSES_WITHIN_MS = 3_000;
 /** A refusal can be seen this long after the split that caused it has freed its memory. */
 const REFUSES_AFTER_SPLIT_MS = 1_000;
-const COMPACT_AGAIN_MS = 60_000;
 const NOTHING_DELETED = 'no key was deleted, so that freed no memory';
 const MEMORY_CODES = ['MEMORY_FULL', 'MEMORY_ALMOST_FULL'] as const;
 const CACHE_POLICIES = ['evict', 'evict-oldest'] as const;
@@ -225,9 +223,7 @@ async function freeMemory(filling: Filling): Promise<void> {
   await filling.expectAdvice(MEMORY_CODES, 'memoryBytes', `kvorum del PREFIX --prefix${flag} && kvorum compact${flag}`);
   if (chance(filling.deps.random, 0.25)) return filling.setMemory([]);
   await filling.deleteKeys(JUNK);
-  // The command says to try again later. A delete that timed out leaves a list that holds its revision.
-  for (let waitedMs = 0; !(await filling.compact()) && waitedMs <= HELD_MS_MAX; waitedMs += COMPACT_AGAIN_MS)
-    await filling.sleep(COMPACT_AGAIN_MS);
+  await filling.compactAll();
 }
 
 async function freeQuota(filling: Filling, maxBytes: number, prefix: string, isFull = true): Promise<void> {
