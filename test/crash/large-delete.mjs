@@ -2,7 +2,6 @@
 import { GATHER_SLICE_ROWS } from '../../packages/server/dist/storage/gathered-batch.js';
 import { nodeEnvironment, startCluster } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
-import { UNBUNDLED_SCRIPT } from '../lib/node-process.mjs';
 import { requireSoon } from '../lib/until.mjs';
 import { requireEqualReplicas, requireSameNodes } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
@@ -12,6 +11,8 @@ const KEYS = GATHER_SLICE_ROWS + 3000;
 const WAIT = { timeoutMs: 30_000 };
 const STEPS = ['applying', 'gathering', 'committing'];
 const RANGE = { key: btoa('old/'), range_end: btoa('old0') };
+/** The command before it is bundled, so that its modules can be patched. */
+const UNBUNDLED_COMMAND = [process.execPath, `${import.meta.dirname}/../../packages/cli/dist/main.js`];
 const NODE_OPTIONS = `--import=${new URL('lib/kill-in-delete.mjs', import.meta.url).href}`;
 
 /** Resolves with the ledger of problems, and the folder of the nodes' data and logs, which is kept if there are any. */
@@ -22,7 +23,7 @@ export async function killInLargeDelete({ chance, onStarted }) {
   const killed = [];
   const cluster = await startCluster({
     http,
-    script: UNBUNDLED_SCRIPT,
+    command: UNBUNDLED_COMMAND,
     // With the usual retention, no node gets the delete in a snapshot.
     logFlags: ['--wal-segment-bytes', '1MiB'],
     variablesOf: (id) => ({ NODE_OPTIONS, KILL_WHILE: steps[id - 1] }),
@@ -30,7 +31,7 @@ export async function killInLargeDelete({ chance, onStarted }) {
   });
   const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
   try {
-    for (const node of cluster.nodes) node.change({ env: nodeEnvironment(), script: undefined });
+    for (const node of cluster.nodes) node.change({ env: nodeEnvironment(), command: undefined });
     await deleteAndVerify({ cluster, http, ledger, killed });
   } catch (error) {
     ledger.report('stuck', error.message);

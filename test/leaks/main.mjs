@@ -18,8 +18,8 @@ const USAGE = `usage: npm run leak-test -- [--times N] [KIND…]
 
   KIND       only these of test/leaks/kinds.mjs, or "planted": a leak in watches that the test must find
   --times N  N times as many events, which shows smaller leaks (default: 1)`;
-const PROBED_SCRIPT = fileURLToPath(new URL('node.mjs', import.meta.url));
-const LEAKING_SCRIPT = fileURLToPath(new URL('leaking-node.mjs', import.meta.url));
+const PROBED_COMMAND = [process.execPath, fileURLToPath(new URL('node.mjs', import.meta.url))];
+const LEAKING_COMMAND = [process.execPath, fileURLToPath(new URL('leaking-node.mjs', import.meta.url))];
 const KIND_MS_MAX = 1_200_000;
 
 const memory = folderInMemory();
@@ -61,7 +61,7 @@ async function runKind(kind, limitMs, onStarted) {
   });
   let isGood = false;
   try {
-    const started = startRig(lab, kind.isPlanted ? LEAKING_SCRIPT : PROBED_SCRIPT);
+    const started = startRig(lab, kind.isPlanted ? LEAKING_COMMAND : PROBED_COMMAND);
     const measured = await Promise.race([started.then((rig) => measure(rig, kind)), overdue]);
     isGood = report(kind, measured, performance.now() - startMs);
   } catch (error) {

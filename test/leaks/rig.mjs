@@ -13,12 +13,12 @@ const FLAGS = [
 ];
 
 /** Resolves with what the kinds of events use. `call` is root, and `client` is `USER`. */
-export async function startRig(lab, script) {
+export async function startRig(lab, command) {
   buildAddon(lab);
   // Freed blocks in the cache of a thread would count as used.
   process.env.GLIBC_TUNABLES = 'glibc.malloc.tcache_count=0';
   const tls = await useTls(lab);
-  await lab.startManaged({ script, flags: [...FLAGS, ...tls.flags] });
+  await lab.startManaged({ command, flags: [...FLAGS, ...tls.flags] });
   const addresses = lab.cluster.nodes.map(({ address }) => address);
   const address = (n) => addresses[n % addresses.length];
 

@@ -26,9 +26,9 @@ const SERVE_FLAGS = [
 
 /**
  * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves. `variablesOf(id)` adds to a node's
- * environment, and `logFlags` replace the small sizes of the log. `script` replaces the command's file.
+ * environment, and `logFlags` replace the small sizes of the log. `command` replaces the usual one.
  */
-export async function startCluster({ http, onEnded, variablesOf, logFlags = SMALL_LOG, script }) {
+export async function startCluster({ http, onEnded, variablesOf, logFlags = SMALL_LOG, command }) {
   const root = mkdtempSync(join(tmpdir(), 'kvorum-crash-'));
   const ports = await freePorts(IDS.length);
   const peers = IDS.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
@@ -38,7 +38,7 @@ export async function startCluster({ http, onEnded, variablesOf, logFlags = SMAL
     const identity = ['--node-id', String(id), '--data-dir', dataDir, '--peers', peers];
     const args = [...identity, '--client-address', '127.0.0.1:0', ...logFlags, ...SERVE_FLAGS];
     const env = { ...nodeEnvironment(), ...variablesOf?.(id) };
-    return new NodeProcess({ id, args, env, script, logPath: join(root, `node-${id}.log`), onEnded });
+    return new NodeProcess({ id, args, env, command, logPath: join(root, `node-${id}.log`), onEnded });
   });
   const cluster = new Cluster({ http, root, nodes });
   await cluster.startMissing();

@@ -1,12 +1,13 @@
 /** One node as a real process: `kvorum serve` with its own data directory, killed without warning and started again. */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { root } from '../../scripts/lib/root.mjs';
 
 /** The `kvorum` command as users get it. `preparePackage` builds it. */
-export const SCRIPT = fileURLToPath(new URL('../../lib/bin.js', import.meta.url));
-/** The same command before it is bundled, for steps that patch its modules. */
-export const UNBUNDLED_SCRIPT = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
+export const SCRIPT = join(root, 'lib/bin.js');
+/** The words that run it. Tests can replace them with another build, another Node.js or a single executable. */
+export const COMMAND = [process.execPath, SCRIPT];
 const LOG_TAIL_LINES = 6;
 /** Longer than a node waits for active requests. */
 const STOP_MS = 15_000;
@@ -18,9 +19,8 @@ export class NodeProcess {
   #address;
 
   /**
-   * `args`: flags of `serve`. `onEnded(text)`: the process ended unexpectedly. `script`: the command's file, for
-   * another build; `prefix`: a program with arguments that runs this command, for example in a network namespace;
-   * `node`: another Node.js.
+   * `args`: flags of `serve`. `onEnded(text)`: the process ended unexpectedly. `command` replaces `COMMAND`.
+   * `prefix`: a program with arguments that runs the command, for example in a network namespace.
    */
   constructor(options) {
     this.#options = options;
@@ -56,10 +56,10 @@ export class NodeProcess {
 
   /** Starts the process; resolves with true when it listens, or with false when it has ended. */
   start() {
-    const { args, env, logPath, node = process.execPath, script = SCRIPT, prefix = [] } = this.#options;
+    const { args, env, logPath, command = COMMAND, prefix = [] } = this.#options;
     const log = openSync(logPath, 'a');
     // The channel ends the node when this process ends, for whatever reason.
-    const [program, ...rest] = [...prefix, node, script, 'serve', ...args, '--supervised'];
+    const [program, ...rest] = [...prefix, ...command, 'serve', ...args, '--supervised'];
     const child = spawn(program, rest, { env, stdio: ['ignore', log, log, 'ipc'] });
     closeSync(log);
     this.#child = child;
@@ -68,7 +68,7 @@ export class NodeProcess {
     return Promise.race([this.#listening(child), this.#exited.then(() => false)]);
   }
 
-  /** Sends a message to a `script` that answers with one of the same `type`; resolves with that. */
+  /** Sends a message to a `command` that answers with one of the same `type`; resolves with that. */
   ask(question) {
     const child = this.#child;
     return new Promise((resolve) => {

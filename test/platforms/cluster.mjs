@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect } from '@kvorum/client';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { mustRun } from '../../scripts/lib/run.mjs';
-import { NodeProcess, SCRIPT } from '../lib/node-process.mjs';
+import { NodeProcess } from '../lib/node-process.mjs';
 
 const KEYS_PER_ROUND = 100;
 /** An emulated node is many times slower. */
@@ -19,7 +19,7 @@ export async function runCluster(platform, node, folder) {
   const ended = [];
   const create = (id, args) =>
     new NodeProcess({
-      ...{ id, node, script, logPath: join(folder, `${id}.log`), onEnded: (text) => ended.push(text) },
+      ...{ id, command: [node, script], logPath: join(folder, `${id}.log`), onEnded: (text) => ended.push(text) },
       args: ['--data-dir', join(folder, id), '--client-address', '127.0.0.1:0', ...SLOW, ...args],
     });
   const start = (some) => Promise.all(some.map(async (one) => assert.ok(await one.start(), ended.join('\n'))));
@@ -43,7 +43,7 @@ export async function runCluster(platform, node, folder) {
 
     await kvorum('restore', 'backup', '--data-dir', restored.id);
     // The second start shows that the directory can move to this machine's platform.
-    for (const change of [{}, { node: process.execPath, script: SCRIPT }]) {
+    for (const change of [{}, { command: undefined }]) {
       restored.change(change);
       await start([restored]);
       await writeAndVerify([restored], written);

@@ -3,17 +3,18 @@ import assert from 'node:assert/strict';
 import { hasOnlySlowDisks } from '../../../packages/cli/dist/testing/slow-disks.js';
 import { run } from '../../../scripts/lib/run.mjs';
 import { nodeEnvironment } from '../../lib/cluster.mjs';
-import { SCRIPT } from '../../lib/node-process.mjs';
+import { COMMAND } from '../../lib/node-process.mjs';
 
 /**
  * Resolves with the output; fails if the exit code is not `code`, unless `health` warns only of slow disks.
  * `endpoint`: the node for commands that name none.
  */
-export async function kvorum(words, { script = SCRIPT, endpoint, code = 0 } = {}) {
+export async function kvorum(words, { command = COMMAND, endpoint, code = 0 } = {}) {
   const env = { ...nodeEnvironment(), ...(endpoint === undefined ? {} : { KVORUM_ENDPOINTS: endpoint }) };
-  const result = await run(process.execPath, [script, ...words], { env });
+  const line = [...command, ...words];
+  const result = await run(line[0], line.slice(1), { env });
   const expected = hasOnlySlowDisks(result.output) ? 1 : code;
-  assert.equal(result.code, expected, `${script} ${words.join(' ')}: exit code ${result.code}\n${result.output}`);
+  assert.equal(result.code, expected, `${line.join(' ')}: exit code ${result.code}\n${result.output}`);
   return result.output;
 }
 

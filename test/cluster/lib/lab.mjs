@@ -76,15 +76,18 @@ export class Lab {
     });
   }
 
-  /** A node that is not started yet. `flags`: those of `serve`, except data directory and addresses. */
-  addNode({ id, place, flags, script }) {
+  /**
+   * A node that is not started yet. `flags`: those of `serve`, except data directory and addresses. `command`: the words
+   * that run another `kvorum` than this checkout's.
+   */
+  addNode({ id, place, flags, command }) {
     const dataDir = join(this.#dataRoot, `node-${id}`);
     mkdirSync(dataDir, { mode: 0o700 });
     this.#plans.set(id, { place, flags, dataDir });
     const node = new NodeProcess({
       id,
-      ...this.#command(id),
-      script,
+      ...this.#wordsOf(id),
+      command,
       // In a namespace, others can reach the node's ports. Even `dull` turns rights on only after the start.
       env: { ...nodeEnvironment(), ...(place.host === LOOPBACK ? {} : TRUSTED_NETWORK) },
       logPath: join(this.root, `node-${id}.log`),
@@ -137,10 +140,10 @@ export class Lab {
   /** Changes the place or flags for the next start of this process. */
   replan(id, changes) {
     this.#plans.set(id, { ...this.#plans.get(id), ...changes });
-    this.node(id).change(this.#command(id));
+    this.node(id).change(this.#wordsOf(id));
   }
 
-  #command(id) {
+  #wordsOf(id) {
     const { place, flags, dataDir } = this.#plans.get(id);
     const gossips = flags.includes('--join') || flags.includes('--bootstrap');
     const addresses = addressFlags(place, { gossips });
@@ -193,11 +196,11 @@ export class Lab {
    * Starts a cluster that manages its own membership: one node creates it, and the others join by its address. Resolves
    * with the places when all are members and `voters` of them vote. `beforeStart(node)` can prepare each.
    */
-  async startManaged({ size = 3, voters = VOTERS, inNetwork = false, flags = [], script, beforeStart } = {}) {
+  async startManaged({ size = 3, voters = VOTERS, inNetwork = false, flags = [], command, beforeStart } = {}) {
     const places = await this.places(size, { inNetwork });
     for (const [at, place] of places.entries()) {
       const way = at === 0 ? ['--bootstrap'] : joinFlags(places[0]);
-      const node = this.addNode({ id: at + 1, place, script, flags: [...way, ...flags] });
+      const node = this.addNode({ id: at + 1, place, command, flags: [...way, ...flags] });
       await beforeStart?.(node);
     }
     assert.ok(await this.cluster.startMissing(), 'the nodes start');

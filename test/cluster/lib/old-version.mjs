@@ -11,8 +11,8 @@ export const LAST_RELEASE = '17fac9a3';
 const NOT_IN_CLONE = 'this clone does not have the commit';
 
 /**
- * Resolves with the built `folder` of `commit`, the `script` of its command and the module of its `client`, or with the
- * `problem` that prevents the build.
+ * Resolves with the built `folder` of `commit`, its `command` and that one's `script`, and the module of its `client`,
+ * or with the `problem` that prevents the build.
  */
 export async function prepareOldVersion(commit) {
   const { code } = await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root });
@@ -20,7 +20,8 @@ export async function prepareOldVersion(commit) {
   const { folder, problem } = await buildOnce(commit, (unfinished) => build(unfinished, commit));
   if (problem !== undefined) return { problem };
   const built = (name, file) => join(folder, 'packages', name, 'dist', file);
-  return { folder, script: built('cli', 'main.js'), client: built('client', 'index.js') };
+  const script = built('cli', 'main.js');
+  return { folder, script, command: [process.execPath, script], client: built('client', 'index.js') };
 }
 
 /** A shallow clone or a rewritten history has this `problem`. It is a reason to skip a test, unlike a failed build. */

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { kvorum } from './commands.mjs';
 
 /**
- * Creates a `keyspace` and a user with `grants`, both given as words of their commands. Each command runs `script` with
+ * Creates a `keyspace` and a user with `grants`, both given as words of their commands. It types `command` with
  * `flags`. Resolves with the user's `token`, and with `asRoot(line, ...words)`, which types a command of this version.
  */
-export async function closeCluster(lab, { keyspace, grants, script, flags = [] }) {
+export async function closeCluster(lab, { keyspace, grants, command, flags = [] }) {
   const type = (line, ...more) =>
-    kvorum([...line.split(' '), ...more, ...flags], { script, endpoint: lab.anyAddress() });
+    kvorum([...line.split(' '), ...more, ...flags], { command, endpoint: lab.anyAddress() });
   const passwordFile = join(lab.root, 'password');
   writeFileSync(passwordFile, 'the password of this test', { mode: 0o600 });
   await type(`keyspace create ${keyspace}`);
@@ -25,10 +25,10 @@ export async function closeCluster(lab, { keyspace, grants, script, flags = [] }
   return { token, asRoot };
 }
 
-/** Creates certificates with `script`, and makes `lab.http` trust them. Resolves with the nodes' `flags`, and the CA. */
-export async function useTls(lab, script, hosts = ['127.0.0.1']) {
+/** Creates certificates with `command`, and makes `lab.http` trust them. Resolves with the nodes' `flags`, and the CA. */
+export async function useTls(lab, command, hosts = ['127.0.0.1']) {
   const file = (name) => join(lab.root, 'certs', name);
-  await kvorum(['certs', 'create', '--node', `node=${hosts.join()}`, '--out', file('')], { script });
+  await kvorum(['certs', 'create', '--node', `node=${hosts.join()}`, '--out', file('')], { command });
   writeFileSync(file('gossip.keys'), randomBytes(32).toString('base64'), { mode: 0o600 });
   const flags = [
     ...['--tls-cert', file('node.crt'), '--tls-key', file('node.key'), '--gossip-keys-file', file('gossip.keys')],

@@ -21,7 +21,7 @@ export const upgradeShards = {
   limitMs: 240_000,
   async run(lab, versions) {
     const old = versions[LAST_RELEASE];
-    const [place] = await lab.startManaged({ script: old.script });
+    const [place] = await lab.startManaged({ command: old.command });
     const embedded = await lab.embed(place);
     const through = await ThroughNodes.create(lab, { old, embedded, sharded: KEYSPACE });
     const programs = await startPrograms(lab, old, { embedded: embedded.keyspace(KEYSPACE) });
@@ -30,12 +30,12 @@ export const upgradeShards = {
     const upgraded = new Set();
     const [first, second, third] = lab.cluster.nodes;
     // Until the last node is upgraded, each can go back.
-    for (const [node, script] of [[first], [second], [first, old.script], [first], [third]]) {
+    for (const [node, command] of [[first], [second], [first, old.command], [first], [third]]) {
       // Before the last node, the same nodes are upgraded as two steps earlier.
       await Promise.all([programs.more(ROUNDS), node === third ? requireTopOfAll(lab) : through.check(upgraded)]);
-      const restart = lab.restart(node, () => node.change({ script }));
+      const restart = lab.restart(node, () => node.change({ command }));
       await through.listDuring(restart, clients);
-      if (script === undefined) upgraded.add(node.id);
+      if (command === undefined) upgraded.add(node.id);
       else upgraded.delete(node.id);
     }
     const summary = await finishUpgrade(lab, programs);
@@ -56,12 +56,12 @@ export const upgradeOpen = {
     const old = versions[LAST_RELEASE];
     const [untrusted, trusted] = [nodeEnvironment(), { ...nodeEnvironment(), ...TRUSTED_NETWORK }];
     const beforeStart = (node) => node.change({ env: untrusted });
-    await lab.startManaged({ inNetwork: true, script: old.script, beforeStart });
+    await lab.startManaged({ inNetwork: true, command: old.command, beforeStart });
     await kvorum(['keyspace', 'create', KEYSPACE, '--shards', '2'], { endpoint: lab.anyAddress() });
     const programs = await startPrograms(lab, old);
     const [first, ...others] = lab.cluster.nodes;
     // The operator first goes back to the old version, and after a second refusal sets the variable.
-    for (const remedy of [{ script: old.script }, { env: trusted }]) {
+    for (const remedy of [{ command: old.command }, { env: trusted }]) {
       await programs.more(ROUNDS);
       await requireRefusedStart(lab, first);
       await programs.more(ROUNDS);
@@ -70,7 +70,7 @@ export const upgradeOpen = {
       assert.ok(await hasReturned(lab.cluster, first.id), 'the refused node catches up');
     }
     // The other nodes get the variable while they still run the old version.
-    for (const change of [{ env: trusted }, { script: undefined }]) {
+    for (const change of [{ env: trusted }, { command: undefined }]) {
       for (const node of others) {
         await programs.more(ROUNDS);
         await lab.restart(node, () => node.change(change));
@@ -84,7 +84,7 @@ export const upgradeOpen = {
 async function requireRefusedStart(lab, node) {
   assert.equal(await node.stop(), 0, `exit code of node ${node.id}`);
   const linesBefore = lab.logLines(node.id).length;
-  node.change({ script: undefined });
+  node.change({ command: undefined });
   assert.match(await lab.failToStart(node), /with exit code 2:/);
   const printed = lab.logLines(node.id).slice(linesBefore).join('\n');
   for (const wayOut of [/peer TLS/, /KVORUM_TRUST_NETWORK=true/]) assert.match(printed, wayOut);
@@ -131,7 +131,7 @@ async function requireDefaultQuota(lab, old) {
 
 /** The old command, as in an operator's cron job, backs up the upgraded cluster. It restores that on a new node. */
 async function requireBackupOfOld(lab, old, embedded) {
-  const type = (...words) => kvorum(words, { script: old.script, endpoint: lab.anyAddress() });
+  const type = (...words) => kvorum(words, { command: old.command, endpoint: lab.anyAddress() });
   const path = join(lab.root, 'upgraded.backup');
   const before = await lastingKeys(lab);
   await type('backup', path);
@@ -139,7 +139,7 @@ async function requireBackupOfOld(lab, old, embedded) {
   for (const id of lab.cluster.ids) await lab.destroy(id);
   const [place] = await lab.places(1);
   const node = lab.addNode({ id: 4, place, flags: ['--bootstrap'] });
-  await kvorum(['restore', path, '--data-dir', lab.dataDir(node.id)], { script: old.script });
+  await kvorum(['restore', path, '--data-dir', lab.dataDir(node.id)], { command: old.command });
   assert.ok(await node.start(), 'the restored node starts');
   await lab.leader();
   await type('keyspace', 'restore', path);

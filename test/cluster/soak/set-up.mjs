@@ -13,7 +13,7 @@ export const SHARDED = 'carts';
 export const LASTING = [1, 2];
 export const VICTIMS = [3, 4, 5];
 
-const PROBED_SCRIPT = fileURLToPath(new URL('node.mjs', import.meta.url));
+const PROBED_COMMAND = [process.execPath, fileURLToPath(new URL('node.mjs', import.meta.url))];
 /** With the defaults, history, log and caches would still be filling at the end. These are full after ten minutes. */
 const HISTORY = '30s';
 const RETENTION = [
@@ -25,16 +25,16 @@ const TIMING = ['--heartbeat-ms', '200', '--election-timeout-ms', '1500'];
 
 /** Resolves with what the parts of a soak share. `flags` are those of all nodes. `lab.http` is root from now on. */
 export async function setUp(lab, old, say) {
-  const { script } = old;
+  const { command } = old;
   buildAddon(lab);
-  const { ca, caFile, flags: tlsFlags } = await useTls(lab, script);
+  const { ca, caFile, flags: tlsFlags } = await useTls(lab, command);
   const flags = [...RETENTION, ...TIMING, ...tlsFlags];
-  await lab.startManaged({ size: LASTING.length + VICTIMS.length, flags, script });
+  await lab.startManaged({ size: LASTING.length + VICTIMS.length, flags, command });
   await lab.change(`/cluster/settings?history=${HISTORY}`, { patienceMs: PATIENCE_MS });
   const { token, asRoot } = await closeCluster(lab, {
     keyspace: `${SHARDED} --shards 2`,
     grants: ['readwrite --all', `readwrite --keyspace ${SHARDED} --all`],
-    script,
+    command,
     flags: ['--ca', caFile, '--timeout', '60s'],
   });
   lab.http.headers = { Authorization: `Bearer ${tokenIn(await asRoot('token create operator --for root'))}` };
@@ -52,7 +52,7 @@ export async function upgrade({ lab, flags, faults }, id, moreFlags) {
   const code = await node.stop();
   if (code !== 0) lab.problems.report('upgrade', `node ${id} stopped with exit code ${code}`);
   lab.replan(id, { flags: [...joinFlags(lab.place(LASTING.find((other) => other !== id))), ...flags, ...moreFlags] });
-  node.change({ script: PROBED_SCRIPT });
+  node.change({ command: PROBED_COMMAND });
   await startUntilReady(lab, node);
   faults.end();
 }

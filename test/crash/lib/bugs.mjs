@@ -11,7 +11,7 @@ export const BUGS = new Map([
 export function nodesWith(bug) {
   if (bug === undefined) return {};
   return {
-    script: fileURLToPath(new URL('buggy-command.mjs', import.meta.url)),
+    command: [process.execPath, fileURLToPath(new URL('buggy-command.mjs', import.meta.url))],
     variablesOf: () => ({ KVORUM_TEST_SWITCH: bug }),
   };
 }
