@@ -20,8 +20,7 @@ if (commit === undefined) throw new Error('usage: node scripts/make-application-
 const { folder, script, problem } = await prepareOldVersion(commit);
 if (problem !== undefined) throw new Error(problem);
 const load = (part, path) => import(join(folder, 'packages', part, 'dist', path));
-// Up to 0.6.0, it is called startNode.
-const { startNode, startServer = startNode } = await load('server', 'node/start.js');
+const { startServer } = await load('server', 'node/start.js');
 const { connect } = await load('client', 'index.js');
 const { kvorumStore } = await load('client', 'adapters/express-session.js');
 const { KvorumRateLimitStore } = await load('client', 'adapters/express-rate-limit.js');
@@ -38,9 +37,12 @@ const PASSWORD = 'the password of a fixture';
 /** Fifty years, because an import compares with the real calendar. */
 const LASTING_MS = 50 * 365 * 86_400_000;
 const work = mkdtempSync(join(tmpdir(), 'kvorum-fixture-'));
-const [dataDir, rootPasswordFile, output] = ['data', 'password', 'output'].map((name) => join(work, name));
+const [dataDir, backupDir, rootPasswordFile, output] = ['data', 'backups', 'password', 'output'].map((name) =>
+  join(work, name),
+);
 const options = {
   dataDir,
+  backupDir,
   rootPasswordFile,
   clientAddress: '127.0.0.1:0',
   diskReserveBytes: 0,
@@ -146,6 +148,15 @@ async function writeReplacedJobs(kv) {
   await first.done.done();
 }
 
+/** One group has a dead letter and a moved head. The program ends while it holds two of three places of a semaphore. */
+async function writeGroupsAndSemaphore(kv) {
+  const queue = kv.queue('groups');
+  await queue.addMany(['a1', 'a2', 'a3'], { group: 'tenant/a', id: String, attempts: 7 });
+  await (await queue.take()).bury('it failed');
+  await queue.addMany(['b1', 'b2'], { group: 'b%' });
+  for (let holder = 0; holder < 2; holder += 1) await kv.lock('pool', { limit: 3, ttl: '30m' });
+}
+
 /** What the release itself reads from each file TIMES among `files`, by shard. */
 async function readTimes(files) {
   const { readTimeMarks } = await load('server', 'storage/directory/time-marks-file.js');
@@ -184,7 +195,7 @@ async function write(node, part) {
   const client = await connect(node.clientAddress, { user: 'root', password: PASSWORD });
   for (const name of KEYSPACES) await writeAll(client.keyspace(name).prefix(`${part}/`));
   await writeLevel5(client, part);
-  for (const writeJobs of [writeLimitedJobs, writeResults, writeReplacedJobs])
+  for (const writeJobs of [writeLimitedJobs, writeResults, writeReplacedJobs, writeGroupsAndSemaphore])
     for (const name of KEYSPACES) await writeJobs(client.keyspace(name).prefix(`${part}/`));
   await client.close();
 }
@@ -221,6 +232,8 @@ const level5 = {
   csvExports: await exportAll(node, '--format', 'csv'),
   tokens: JSON.parse(await kvorum(node, 'token list --json')),
 };
+const [scheduledBackup] = readdirSync(backupDir).filter((name) => name.endsWith('.backup'));
+assert.ok(scheduledBackup !== undefined && 'BACKUPS' in files, 'a scheduled backup');
 const level6 = {
   identity: IDENTITY,
   encryptedBackup: await backUp(node, '--recipient', RECIPIENT),
@@ -234,6 +247,7 @@ writeFixture(join('applications', commit), {
   level5,
   level6,
   level7: { defaultMaxBytes: 3 * 2 ** 20 },
+  level8: { scheduledBackup },
   hasResults: true,
   hasChains: true,
   backup: await backUp(node),

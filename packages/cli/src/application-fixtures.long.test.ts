@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
+import { existsSync } from 'node:fs';
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -12,6 +13,7 @@ import { KvorumRateLimitStore } from '@kvorum/client/internal/adapters/express-r
 import { kvorumStore } from '@kvorum/client/internal/adapters/express-session.js';
 import { KeyvKvorum } from '@kvorum/client/internal/adapters/keyv.js';
 import kvorumDriver from '@kvorum/client/internal/adapters/unstorage.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { type StartOptions, startServer } from '@kvorum/server/internal/node/start.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
 import { fixturesUrl, readFixture, unpackFiles } from '@kvorum/server/internal/testing/fixtures.js';
@@ -38,6 +40,8 @@ interface Fixture {
   };
   /** From this one on, the keyspace `default` has a quota. */
   readonly level7?: { readonly defaultMaxBytes: number };
+  /** From this one on, also groups and a semaphore. The file BACKUPS lists the node's one scheduled backup. */
+  readonly level8?: { readonly scheduledBackup: string };
   /** Whether it also has what {@link requireResults} checks, and a held job with progress. */
   readonly hasResults?: boolean;
   /** Whether it also has what {@link requireReplacedJobs} checks. */
@@ -83,7 +87,20 @@ for (const file of await readdir(new URL('applications/', fixturesUrl))) {
     await requireImported(t, fixture, (name) => [['import', backup, '--from-keyspace', name]]);
   });
 
-  const { level6 } = fixture;
+  const { level6, level8 } = fixture;
+  if (level8 !== undefined) {
+    test(`${file}: the node deletes the scheduled backup that it has written, and not that of a copy`, async (t) => {
+      const [dataDir, backupDir] = [await temporaryDirectory(), await temporaryDirectory()];
+      const [own, ofCopy] = [level8.scheduledBackup, level8.scheduledBackup.replace(/-1\.backup$/, '-2.backup')];
+      await unpackFiles(dataDir, fixture.files);
+      await unpackFiles(backupDir, { [own]: fixture.backup, [ofCopy]: fixture.backup });
+      await start(t, { dataDir, backupDir, backupEvery: 1_000, backupKeep: 1 });
+      const isThere = (name: string): boolean => existsSync(join(backupDir, name));
+      await waitFor(() => !isThere(own) || undefined, 'the old backup to be deleted', { timeoutMs: 30_000 });
+      assert.ok(isThere(ofCopy));
+    });
+  }
+
   if (level6 !== undefined) {
     test(`${file}: the keys of the encrypted backup are imported`, async (t) => {
       const folder = await temporaryDirectory();
@@ -145,6 +162,7 @@ async function requireRightsAndWork(t: TestContext, address: string, fixture: Fi
       await assert.rejects(kv.elect('scheduler', 'bob', { wait: 0 }), { code: 'CONDITION_FAILED' });
       await requireWork(kv, fixture);
       if (fixture.level5 !== undefined) assert.equal((await kv.queue('claimed').counts()).active, 1);
+      if (fixture.level8 !== undefined) await requireSemaphore(kv);
       if (fixture.hasResults) assert.deepEqual((await kv.queue('results').get('held'))?.progress, { percent: 40 });
     }
   }
@@ -239,7 +257,34 @@ async function requireReplacedJobs(kv: Kv): Promise<void> {
   assert.deepEqual(values.sort(), ['done: last', 'dropped: last', 'held: last']);
 }
 
-async function requireWork(kv: Kv, { lastingMs, level5, level6, hasResults, hasChains }: Fixture): Promise<void> {
+/** Two of three places are taken, and the limit of their holders also holds for a caller with a higher one. */
+async function requireSemaphore(kv: Kv): Promise<void> {
+  await assert.rejects(kv.lock('pool', { wait: 0 }), { code: 'CONDITION_FAILED' });
+  await kv.lock('pool', { limit: 9, wait: 0 });
+  await assert.rejects(kv.lock('pool', { limit: 9, wait: 0 }), { code: 'CONDITION_FAILED' });
+}
+
+async function requireGroups(kv: Kv): Promise<void> {
+  const queue = kv.queue('groups');
+  const parked = await queue.get('a3');
+  assert.deepEqual([parked?.group, parked?.attempts, await queue.retry('a1')], ['tenant/a', 7, true]);
+  for (const expected of [['a2', 'b1'], ['a3', 'b2'], ['a1']]) {
+    const heads = [];
+    for (let job = await queue.take({ wait: 0 }); job !== undefined; job = await queue.take({ wait: 0 }))
+      heads.push(job);
+    assert.deepEqual(
+      heads.map(({ value }) => value),
+      expected,
+    );
+    for (const job of heads) await job.done();
+  }
+}
+
+async function requireWork(
+  kv: Kv,
+  { lastingMs, level5, level6, level8, hasResults, hasChains }: Fixture,
+): Promise<void> {
+  if (level8 !== undefined) await requireGroups(kv);
   if (hasChains) await requireReplacedJobs(kv);
   if (hasResults) await requireResults(kv);
   if (level6 !== undefined) await requireLimitedJobs(kv, lastingMs);

@@ -5,8 +5,8 @@ import { buildOnce } from '../../../scripts/lib/build-once.mjs';
 import { root } from '../../../scripts/lib/root.mjs';
 import { npmCommand, run, tool } from '../../../scripts/lib/run.mjs';
 
-/** The commit of 0.6.0. Scenarios that use it name it in their `needs`. */
-export const LAST_RELEASE = '17fac9a3';
+/** The commit of 0.7.0. Scenarios that use it name it in their `needs`. */
+export const LAST_RELEASE = '8e3d389a';
 
 const NOT_IN_CLONE = 'this clone does not have the commit';
 
