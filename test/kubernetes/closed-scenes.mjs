@@ -70,19 +70,19 @@ export const closedScenes = [
     },
   },
   {
-    name: 'an open release of 0.6.0: its upgrade is refused before a pod stops, and works with trustNetwork; the docs close it',
+    name: 'an open release of the last version: an upgrade without trustNetwork is refused before a pod stops; the docs close it',
     async run(story) {
-      await story.shell(`helm install ${CHART}`, { isOld: true });
+      await story.shell(`helm install ${CHART} ${TRUST}`, { isOld: true });
       await story.settled(3);
       await story.until(`${KVORUM} put hello world`);
       const load = await story.load({});
       const pods = await story.shell(PODS);
-      for (const flags of ['', '--reuse-values', '--reset-then-reuse-values', '--set skipUpgradeCheck=true'])
+      for (const flags of ['--reset-values', '--reuse-values --set trustNetwork=false', '--set skipUpgradeCheck=true'])
         assert.match(await story.shell(`! helm upgrade ${CHART} ${flags}`), REFUSED);
       assert.equal(await story.shell(PODS), pods);
       assert.equal(JSON.parse(await story.shell('helm history kvorum -o json')).length, 1);
 
-      assert.match(await story.shell(`${UPGRADE} ${TRUST}`), OPEN_IN_NOTES);
+      assert.match(await story.shell(UPGRADE), OPEN_IN_NOTES);
       await requireData(story);
       const { increments } = await load.finish();
       const images = await story.shell("kubectl get pods -o jsonpath='{.items[*].spec.containers[0].image}'");

@@ -120,18 +120,18 @@ export const scenes = [
   ...closedScenes,
   ...toolScenes,
   {
-    name: 'certificates and gossip keys from secrets; during an upgrade from 0.6.0 that turns rights on, no call fails',
+    name: 'certificates and gossip keys from secrets; during an upgrade from the last release that turns rights on, no call fails',
     async run(story) {
       await createPeerSecrets(story);
       await createPassword(story, PASSWORD);
-      await story.shell(SECURED, { isOld: true });
+      await story.shell(`${SECURED} --set trustNetwork=true`, { isOld: true });
       await story.settled(3);
       const load = await story.load(clientOptions(story, PASSWORD));
       // The chart also works with the values of the older one.
       await story.shell(`${UPGRADE} ${AUTH} --dry-run=server`);
       const upgrade = story.typed.take('helm upgrade kvorum deploy/helm/kvorum --reset-then-reuse-values');
       // Rights stay on in all later scenes.
-      await story.shell(`${upgrade} ${AUTH}`);
+      await story.shell(`${upgrade} ${AUTH} --set trustNetwork=false`);
       await story.settled(3);
       await story.until(`curl -sS ${CERTIFICATE} ${NODE}/kv/hello`, (output) => output.includes('UNAUTHENTICATED'));
       const { increments } = await load.finish();

@@ -15,7 +15,7 @@ const CHANGE = `${UPGRADE} --set settings.logLevel=debug`;
 const REFUSED = /would stop kvorum-2 while kvorum-0 is not ready.*skipUpgradeCheck=true/;
 /** This user can change the objects of the chart, but cannot read pods. */
 const AS_DEPLOYER = '--kube-as-user deployer';
-/** How the chart of 0.6.0 can say that the network is trusted. */
+/** The stored values of older releases say in this way that the network is trusted. */
 const TRUST = "--set-string 'extraEnv[0].name=KVORUM_TRUST_NETWORK,extraEnv[0].value=true'";
 const ALL_GONE = 'kubectl wait --for=delete pod -l app.kubernetes.io/component=node --timeout 2m';
 

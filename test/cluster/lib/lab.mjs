@@ -31,8 +31,7 @@ const CHANGE_MS = 40_000;
 /** In their own namespaces, nodes have the usual ports. */
 const USUAL_PORTS = { client: 2379, peer: 2380, gossip: 7946 };
 const LOOPBACK = '127.0.0.1';
-/** A variable and no flag, because 0.6.0 refuses the flag. */
-export const TRUSTED_NETWORK = { KVORUM_TRUST_NETWORK: 'true' };
+const TRUSTED_NETWORK = { KVORUM_TRUST_NETWORK: 'true' };
 
 export class Lab {
   problems = new Problems();
@@ -156,15 +155,6 @@ export class Lab {
     change(node);
     assert.ok(await node.start(), `node ${node.id} starts again`);
     assert.ok(await hasReturned(this.cluster, node.id), `node ${node.id} catches up`);
-  }
-
-  /** Starts a node that must end before it listens. Resolves with how it ended, and the end of its log. */
-  async failToStart(node) {
-    let ending;
-    node.change({ onEnded: (text) => (ending = text) });
-    assert.equal(await node.start(), false, `node ${node.id} must not start`);
-    node.change({ onEnded: this.#onEnded });
-    return ending;
   }
 
   /** This process may end by itself from now on, as it does when its node has left. */

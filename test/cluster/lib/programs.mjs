@@ -99,14 +99,10 @@ const ACTIVITIES = {
   },
 };
 
-/** These use lists, which need nodes of this version. */
-const LISTING = ['lists', 'locks', 'settings', 'jobs'];
-
 export class Programs {
   /** Finished rounds, by program and activity. */
   #rounds = new Map();
   #loops = [];
-  #later = [];
   #isOver = false;
   #problems;
   #pauseMs;
@@ -118,33 +114,22 @@ export class Programs {
     this.#problems = problems;
   }
 
-  /**
-   * `clients`: by the name of the program. `pauseMs` is between two rounds, and `ttl` that of leases and locks. The
-   * program with the name `listsLater` begins its activities with lists only at `afterUpgrade`.
-   */
-  static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s', listsLater } = {}) {
+  /** `clients`: by the name of the program. `pauseMs` is between two rounds, and `ttl` that of leases and locks. */
+  static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s' } = {}) {
     const programs = new Programs(problems, pauseMs, ttl);
-    await programs.add(clients, Object.keys(ACTIVITIES), listsLater);
+    await programs.add(clients, Object.keys(ACTIVITIES));
     return programs;
   }
 
   /** Starts further programs, with the activities of these names. */
-  async add(clients, activities, listsLater) {
+  async add(clients, activities) {
     const shared = {};
     for (const [name, client] of Object.entries(clients)) {
       for (const activity of activities) {
-        const begin = async () => {
-          const run = await ACTIVITIES[activity]({ client, name, shared, ttl: this.#ttl });
-          this.#loops.push(this.#repeat(`${activity} of ${name}`, run));
-        };
-        if (name === listsLater && LISTING.includes(activity)) this.#later.push(begin);
-        else await begin();
+        const run = await ACTIVITIES[activity]({ client, name, shared, ttl: this.#ttl });
+        this.#loops.push(this.#repeat(`${activity} of ${name}`, run));
       }
     }
-  }
-
-  async afterUpgrade() {
-    for (const begin of this.#later.splice(0)) await begin();
   }
 
   /** Resolves when every activity of every program has finished this many more rounds. */

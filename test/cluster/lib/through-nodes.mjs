@@ -45,10 +45,9 @@ export class ThroughNodes {
     return this.#nodes.at(-1).plain;
   }
 
-  /** `upgraded`: the ids of the processes with this version. Only those can answer the lists of this client. */
-  async check(upgraded) {
+  async check() {
     const keyspaces = await this.#keyspaces();
-    await Promise.all(this.#nodes.map((node) => this.#checkNode(node, upgraded.has(node.id), keyspaces)));
+    await Promise.all(this.#nodes.map((node) => this.#checkNode(node, keyspaces)));
   }
 
   /** Each of the `clients`, by name, lists again and again until `change` has resolved. */
@@ -63,19 +62,18 @@ export class ThroughNodes {
     await Promise.all([change.finally(() => (isOver = true)), ...Object.entries(clients).map(repeat)]);
   }
 
-  async #checkNode({ id, nodeId, address, plain, tag }, isUpgraded, keyspaces) {
-    const { old, embedded, sharded } = this.#options;
+  async #checkNode({ id, nodeId, address, plain, tag }, keyspaces) {
+    const { old, sharded } = this.#options;
     const lacks = (name) => !holdersOf(keyspaces, name, tag).includes(nodeId);
     assert.ok(lacks(plain) && lacks(sharded), `node ${id} still lacks its keyspace and its shard`);
-    const isEmbedded = id === 'embedded';
     const oldClient = await clientOfOneNode(pathToFileURL(old.client), address);
-    const newClient = isUpgraded ? await clientOfOneNode(THIS_CLIENT, address) : undefined;
+    const newClient = await clientOfOneNode(THIS_CLIENT, address);
     const checkKeyspace = async (name) => {
-      const [oldKv, newKv] = [oldClient, newClient ?? embedded].map((client) => client.keyspace(name));
+      const [oldKv, newKv] = [oldClient, newClient].map((client) => client.keyspace(name));
       const step = (what, done) => this.#count(`${what} in ${name} through node ${id}`, done);
       await step('lists of HTTP', this.#requireRowsOverHttp(address, name));
       await step('lists of the old client', this.#requireRowsBothWays(oldKv));
-      if (isEmbedded || newClient) await step('lists of this client', this.#requireRowsBothWays(newKv));
+      await step('lists of this client', this.#requireRowsBothWays(newKv));
       await step('a lock of the old client', requireExclusion(`{${tag}}`, oldKv, newKv));
       await step('a lock of this client', requireExclusion(`{${tag}}`, newKv, oldKv));
       await step('jobs for the old client', requireJobs(`{${tag}}`, newKv, oldKv));
@@ -84,7 +82,7 @@ export class ThroughNodes {
     try {
       await Promise.all([sharded, plain].map(checkKeyspace));
     } finally {
-      await Promise.all([oldClient.close(), newClient?.close()]);
+      await Promise.all([oldClient.close(), newClient.close()]);
     }
   }
 

@@ -23,7 +23,7 @@ import { soak } from './soak.mjs';
 import { failover, idle } from './speed.mjs';
 import { splits } from './splits.mjs';
 import { lastStreamId } from './stream-ids.mjs';
-import { upgradeOpen, upgradeShards } from './upgrades.mjs';
+import { upgradeShards } from './upgrades.mjs';
 
 /**
  * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, `LAST_RELEASE` or programs; `limitMs`,
@@ -48,7 +48,6 @@ export const scenarios = [
   ...offSite,
   rollingRestart,
   upgradeShards,
-  upgradeOpen,
   lastStreamId,
   queueKills,
   queueGroups,

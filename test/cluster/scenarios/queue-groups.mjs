@@ -1,4 +1,4 @@
-/** Groups of jobs in a sharded keyspace with rights: under kills, and after a worker of the last release has run. */
+/** Groups of jobs in a sharded keyspace with rights: under kills, with workers of the last release and this version. */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -25,19 +25,19 @@ export const queueGroups = {
   limitMs: ({ jobs }) => 240_000 + 30 * (jobs || LARGE_JOBS),
   async run(lab, versions, { jobs }) {
     const { kv, ...access } = await startQueueCluster(lab);
-    const summary = await requireOrder(lab, kv.queue('jobs'), access, jobs || LARGE_JOBS);
-    await requireNoLoss(kv, access, versions[LAST_RELEASE]);
+    const summary = await requireOrder(lab, kv.queue('jobs'), access, jobs || LARGE_JOBS, versions[LAST_RELEASE]);
     assert.equal(await kv.count({ prefix: `${PREFIX}ids/` }), 0, 'no id is left');
     return summary;
   },
 };
 
-async function requireOrder(lab, queue, access, largeJobs) {
+async function requireOrder(lab, queue, access, largeJobs, old) {
   const all = [];
-  const startWorker = () => {
+  const startWorker = (at) => {
+    const library = at === 0 ? pathToFileURL(old.client).href : '@kvorum/client';
     const path = join(lab.root, `worker-${all.length}.jsonl`);
     writeFileSync(path, '');
-    const task = { ...access, library: '@kvorum/client', path, concurrency: 20, slowEvery: 5_000 };
+    const task = { ...access, library, path, concurrency: 20, slowEvery: 5_000 };
     const child = fork(new URL('../lib/queue-worker.mjs', import.meta.url), [JSON.stringify(task)]);
     all.push({ child, path, ended: once(child, 'exit') });
     return all.at(-1);
@@ -60,7 +60,7 @@ async function requireOrder(lab, queue, access, largeJobs) {
       // So each kill meets many groups at work.
       await Promise.all(small.map((group) => add(group, Math.ceil(SMALL_JOBS / ROUNDS))));
       workers[round % WORKERS].child.kill('SIGKILL');
-      workers[round % WORKERS] = startWorker();
+      workers[round % WORKERS] = startWorker(round % WORKERS);
       if (round % 2 === 1) await killLeader(lab);
       await untilLeft(largeJobs * (1 - (round + 1) / ROUNDS));
     }
@@ -96,28 +96,4 @@ function requireRuns(workers, added) {
     jobs += count;
   }
   return `${jobs} jobs of ${added.size} groups ran in order, in ${attempts} attempts`;
-}
-
-/** The old worker does one group's first job, and buries that of another. Both stall until a new worker looks. */
-async function requireNoLoss(kv, { addresses, token }, old) {
-  const queue = kv.queue('jobs');
-  for (const group of ['done', 'buried']) await queue.addMany([1, 2, 3], { group, id: (value) => group + value });
-  const client = await (await import(pathToFileURL(old.client).href)).connect(addresses, { token });
-  try {
-    const oldQueue = client.keyspace('work').queue('jobs');
-    await (await oldQueue.take()).done();
-    await (await oldQueue.take()).bury('no');
-  } finally {
-    await client.close();
-  }
-  assert.ok(await queue.retry('buried1'));
-  const ids = [];
-  while (ids.length < 5) {
-    const job = await queue.take({ wait: '60s' });
-    assert.ok(job, `the groups stall after ${ids.join()}`);
-    ids.push(job.id);
-    await job.done();
-  }
-  const of = (group) => ids.filter((id) => id.startsWith(group));
-  assert.deepEqual([...of('done'), ...of('buried')], ['done2', 'done3', 'buried2', 'buried3', 'buried1']);
 }

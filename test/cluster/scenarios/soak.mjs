@@ -16,7 +16,7 @@ import { Ledger } from '../soak/ledger.mjs';
 import { LASTING, SHARDED, setUp, startUntilReady, upgrade, VICTIMS } from '../soak/set-up.mjs';
 import { attempt, LASTING_TTL_MS, pause, retry } from '../soak/timeouts.mjs';
 import { describeSample, heldBy, judgeUsage, usageOf } from '../soak/usage.mjs';
-import { kindsOfWork, workAfterUpgrade } from '../soak/work.mjs';
+import { kindsOfWork } from '../soak/work.mjs';
 
 const MINUTE_MS = 60_000;
 /** A round has a sample, and every second one an incident. */
@@ -40,7 +40,7 @@ export const soak = {
     say(`data and logs are in ${lab.root}`);
     const parts = await setUp(lab, versions[LAST_RELEASE], say);
     const reader = await parts.newClient();
-    const { ledgers, afterUpgrade, finish } = await startClients(parts, reader);
+    const { ledgers, finish } = await startClients(parts, reader);
     const roundMs = Math.min(MINUTE_MS, (minutes * MINUTE_MS) / ROUNDS_MIN);
     const backupMs = Math.min(BACKUP_MS_MAX, (minutes * MINUTE_MS) / 3);
     for (const id of lab.chance.shuffled(lab.cluster.ids)) {
@@ -49,7 +49,6 @@ export const soak = {
       say(`upgraded node ${id}`);
     }
     await retry(() => requireNewestLevel(lab));
-    await afterUpgrade();
 
     const [samples, underLoad] = await Promise.all([
       runRounds(parts, reader, minutes, roundMs),
@@ -80,30 +79,21 @@ export const soak = {
   },
 };
 
-/**
- * Resolves with the `ledgers`; `afterUpgrade`, which starts the work that needs upgraded nodes; and `finish`, which
- * checks and closes all clients, and says what they have done.
- */
+/** Resolves with the `ledgers`, and with `finish`, which checks and closes all clients, and says what they have done. */
 async function startClients(parts, reader) {
   const { lab, old, newClient } = parts;
   const clients = [await newClient(old), await newClient()];
   const kvs = { old: clients[0].keyspace(SHARDED), new: clients[1].keyspace(SHARDED) };
   const witnesses = await Promise.all(Object.entries(kvs).map(([name, kv]) => startWitness(lab, name, kv)));
-  const [oldWitness, newWitness] = witnesses;
-  await oldWitness.lock(LASTING_TTL_MS);
+  for (const witness of witnesses) await witness.lock(LASTING_TTL_MS);
   const etcdWatches = [LASTING, VICTIMS, VICTIMS.toReversed()].map((ids) => new EtcdWatch(parts, ids));
   const ledgers = ['default', SHARDED].map((keyspace) => new Ledger(keyspace, clients));
   for (const ledger of ledgers) await ledger.fill();
-  const programs = await Programs.start(kvs, lab.problems, { ...PROGRAMS, listsLater: 'new' });
+  const programs = await Programs.start(kvs, lab.problems, PROGRAMS);
   const end = new AbortController();
-  const begin = (work) =>
-    work({ ...parts, ledgers, signal: end.signal }).catch((error) => lab.problems.report(work.name, error.stack));
-  const working = kindsOfWork.map((work) => (workAfterUpgrade.includes(work) ? undefined : begin(work)));
-  const afterUpgrade = async () => {
-    for (const [at, work] of kindsOfWork.entries()) working[at] ??= begin(work);
-    await newWitness.lock(LASTING_TTL_MS);
-    await programs.afterUpgrade();
-  };
+  const working = kindsOfWork.map((work) =>
+    work({ ...parts, ledgers, signal: end.signal }).catch((error) => lab.problems.report(work.name, error.stack)),
+  );
   const attemptEach = (name, items, step) => Promise.all(items.map((item) => attempt(lab, name, () => step(item))));
   const finish = async () => {
     end.abort();
@@ -121,7 +111,7 @@ async function startClients(parts, reader) {
     const sum = (field) => etcdWatches.reduce((total, watch) => total + watch[field], 0);
     return [...done, `${sum('events')} etcd events in ${sum('streams')} streams`];
   };
-  return { ledgers, afterUpgrade, finish };
+  return { ledgers, finish };
 }
 
 /** Resolves with the samples. They are taken between incidents, so that each has all nodes and replicas. */

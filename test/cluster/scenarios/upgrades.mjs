@@ -1,11 +1,8 @@
-/** Rolling upgrades from the last release, while its client and this one use every kind of call. */
+/** A rolling upgrade from the last release, while its client and this one use every kind of call. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { hasReturned } from '../../failover/killer.mjs';
-import { nodeEnvironment } from '../../lib/cluster.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireNewestLevel } from '../lib/feature-level.mjs';
-import { TRUSTED_NETWORK } from '../lib/lab.mjs';
 import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 import { ThroughNodes } from '../lib/through-nodes.mjs';
@@ -24,22 +21,23 @@ export const upgradeShards = {
     const [place] = await lab.startManaged({ command: old.command });
     const embedded = await lab.embed(place);
     const through = await ThroughNodes.create(lab, { old, embedded, sharded: KEYSPACE });
-    const programs = await startPrograms(lab, old, { embedded: embedded.keyspace(KEYSPACE) });
-    const clients = { old: await lab.client(old), embedded };
+    const clients = { old: await lab.client(old), current: await lab.client(), embedded };
+    const inKeyspace = Object.entries(clients).map(([name, kv]) => [name, kv.keyspace(KEYSPACE)]);
+    const programs = await Programs.start(Object.fromEntries(inKeyspace), lab.problems);
     await addPlainPrograms(programs, through.plainAwayFromEmbedded, clients);
-    const upgraded = new Set();
     const [first, second, third] = lab.cluster.nodes;
     // Until the last node is upgraded, each can go back.
     for (const [node, command] of [[first], [second], [first, old.command], [first], [third]]) {
       // Before the last node, the same nodes are upgraded as two steps earlier.
-      await Promise.all([programs.more(ROUNDS), node === third ? requireTopOfAll(lab) : through.check(upgraded)]);
+      await Promise.all([programs.more(ROUNDS), node === third ? requireTopOfAll(lab) : through.check()]);
       const restart = lab.restart(node, () => node.change({ command }));
       await through.listDuring(restart, clients);
-      if (command === undefined) upgraded.add(node.id);
-      else upgraded.delete(node.id);
     }
-    const summary = await finishUpgrade(lab, programs);
-    await through.check(upgraded);
+    await requireNewestLevel(lab);
+    await programs.more(ROUNDS);
+    const summary = `${await programs.finish()} rounds of every kind of call; no call failed`;
+    await lab.requireEqualReplicas();
+    await through.check();
     await requireDefaultQuota(lab, old);
     await requireBackupOfOld(lab, old, embedded);
     const checks = `${through.checked} checks of long lists, locks and queues`;
@@ -47,68 +45,10 @@ export const upgradeShards = {
   },
 };
 
-export const upgradeOpen = {
-  name: 'upgrade-open',
-  about: 'an upgrade without TLS and rights, in namespaces; at first, the operator forgets KVORUM_TRUST_NETWORK',
-  needs: ['network', LAST_RELEASE],
-  limitMs: 240_000,
-  async run(lab, versions) {
-    const old = versions[LAST_RELEASE];
-    const [untrusted, trusted] = [nodeEnvironment(), { ...nodeEnvironment(), ...TRUSTED_NETWORK }];
-    const beforeStart = (node) => node.change({ env: untrusted });
-    await lab.startManaged({ inNetwork: true, command: old.command, beforeStart });
-    await kvorum(['keyspace', 'create', KEYSPACE, '--shards', '2'], { endpoint: lab.anyAddress() });
-    const programs = await startPrograms(lab, old);
-    const [first, ...others] = lab.cluster.nodes;
-    // The operator first goes back to the old version, and after a second refusal sets the variable.
-    for (const remedy of [{ command: old.command }, { env: trusted }]) {
-      await programs.more(ROUNDS);
-      await requireRefusedStart(lab, first);
-      await programs.more(ROUNDS);
-      first.change(remedy);
-      assert.ok(await first.start(), 'the refused node starts');
-      assert.ok(await hasReturned(lab.cluster, first.id), 'the refused node catches up');
-    }
-    // The other nodes get the variable while they still run the old version.
-    for (const change of [{ env: trusted }, { command: undefined }]) {
-      for (const node of others) {
-        await programs.more(ROUNDS);
-        await lab.restart(node, () => node.change(change));
-      }
-    }
-    return `without the variable, only node 1 was refused; ${await finishUpgrade(lab, programs)}`;
-  },
-};
-
-/** Stops the node. This version then refuses to start, and names both ways out. */
-async function requireRefusedStart(lab, node) {
-  assert.equal(await node.stop(), 0, `exit code of node ${node.id}`);
-  const linesBefore = lab.logLines(node.id).length;
-  node.change({ command: undefined });
-  assert.match(await lab.failToStart(node), /with exit code 2:/);
-  const printed = lab.logLines(node.id).slice(linesBefore).join('\n');
-  for (const wayOut of [/peer TLS/, /KVORUM_TRUST_NETWORK=true/]) assert.match(printed, wayOut);
-}
-
-async function startPrograms(lab, old, others = {}) {
-  const keyspaceOf = async (version) => (await lab.client(version)).keyspace(KEYSPACE);
-  const clients = { old: await keyspaceOf(old), current: await keyspaceOf(), ...others };
-  return Programs.start(clients, lab.problems, { listsLater: 'current' });
-}
-
 /** A free lock is taken in another way in a plain keyspace. In this one, the embedded node forwards every call. */
 function addPlainPrograms(programs, keyspace, clients) {
   const inKeyspace = Object.entries(clients).map(([name, kv]) => [`${name} in ${keyspace}`, kv.keyspace(keyspace)]);
   return programs.add(Object.fromEntries(inKeyspace), ['locks', 'jobs']);
-}
-
-async function finishUpgrade(lab, programs) {
-  await programs.afterUpgrade();
-  await requireNewestLevel(lab);
-  await programs.more(ROUNDS);
-  const rounds = await programs.finish();
-  await lab.requireEqualReplicas();
-  return `${rounds} rounds of every kind of call; no call failed`;
 }
 
 /** Each node counts the load of all nodes, whatever their versions. */

@@ -23,9 +23,17 @@ const VISIT_MS = 15_000;
 /** The result of a step that has timed out or lost its short lease. */
 const TIMED_OUT = 'timed out';
 
-/** In these, a client of this version lists keys, or relies on order. That needs upgraded nodes. */
-export const workAfterUpgrade = [firstPages, lockTurns, jobs, groupedJobs, unawaitedCalls, killedClients];
-export const kindsOfWork = [ledgerWrites, expiringKeys, closingClients, ...workAfterUpgrade];
+export const kindsOfWork = [
+  ledgerWrites,
+  expiringKeys,
+  closingClients,
+  firstPages,
+  lockTurns,
+  jobs,
+  groupedJobs,
+  unawaitedCalls,
+  killedClients,
+];
 
 async function ledgerWrites(parts) {
   const { ledgers } = parts;
