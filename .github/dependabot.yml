@@ -11,12 +11,8 @@ updates:
       small:
         update-types: [minor, patch]
     ignore:
-      # Their next major versions need more than Node.js 20, or describe more.
+      # Its next major version describes a newer Node.js than kvorum needs.
       - dependency-name: "@types/node"
-        update-types: ["version-update:semver-major"]
-      - dependency-name: commander
-        update-types: ["version-update:semver-major"]
-      - dependency-name: cross-spawn
         update-types: ["version-update:semver-major"]
       # Applications share their copy of it, so its range stays wide.
       - dependency-name: "@opentelemetry/api"

@@ -17,7 +17,7 @@ import { isOfAdapter, snippetsOf } from '../test/docs/snippets.mjs';
 const TYPED = `
 import fastifySession, { type SessionStore } from '@fastify/session';
 import session from 'express-session';
-import { Keyv, type KeyvStoreAdapter } from 'keyv';
+import { Keyv, type KeyvStorageAdapter } from 'keyv';
 import { connect } from 'kvorum/client';
 import { kvorumStore } from 'kvorum/express-session';
 import { KeyvKvorum } from 'kvorum/keyv';
@@ -25,7 +25,7 @@ import kvorumDriver from 'kvorum/unstorage';
 import { createStorage, type Driver } from 'unstorage';
 
 const client = await connect(process.argv[2]);
-const adapter: KeyvStoreAdapter = new KeyvKvorum(client);
+const adapter: KeyvStorageAdapter = new KeyvKvorum(client);
 const driver: Driver = kvorumDriver({ kv: client, base: 'unstorage' });
 const store: session.Store = kvorumStore(session, client);
 const forFastify: SessionStore = kvorumStore(fastifySession, client);
@@ -44,8 +44,22 @@ const kept = await new Promise<boolean>((resolve) => store.get('b', (_, found) =
 console.log(JSON.stringify([await keyv.get('b'), await storage.getItem('b'), kept]));
 await client.close();
 `;
+/** The manual promises these, too. */
+const OLDER_KEYV = [4, 5];
+const olderKeyv = (major) => `
+import Keyv from 'keyv${major}';
+import { KeyvKvorum } from 'kvorum/keyv';
+
+const keyv = new Keyv({ store: new KeyvKvorum(process.argv[2]), namespace: 'v${major}' });
+await keyv.set('a', { b: 1 }, 60_000);
+await keyv.set('c', 2);
+const seen = [await keyv.get(['a', 'c']), await keyv.delete('c'), await keyv.has('c')];
+for await (const entry of keyv.iterator()) seen.push(entry);
+console.log(JSON.stringify(seen));
+await keyv.disconnect();
+`;
 const TSCONFIG = {
-  compilerOptions: { target: 'es2023', module: 'nodenext', strict: true, skipLibCheck: true, types: ['node'] },
+  compilerOptions: { target: 'esnext', module: 'nodenext', strict: true, skipLibCheck: true, types: ['node'] },
   files: ['typed.ts'],
 };
 
@@ -71,7 +85,8 @@ const skip = await install(
   'express@5',
   'express-session@1',
   'express-rate-limit@8',
-  'keyv@5',
+  'keyv@6',
+  ...OLDER_KEYV.map((major) => `keyv${major}@npm:keyv@${major}`),
   'unstorage@1',
   '@types/express-session@1',
   'fastify@5',
@@ -116,6 +131,16 @@ test('adapters with their libraries', { skip }, async (t) => {
     const refusal = 'ClientError: another Keyv uses this store with the namespace a';
     assert.equal(output, `${refusal}\n[{"c":[1]},{"c":[2]},true]\n`);
   });
+
+  for (const major of OLDER_KEYV) {
+    await t.test(`Keyv ${major} works, too`, async () => {
+      writeFileSync(join(application, 'older.mjs'), olderKeyv(major));
+      const { output } = await run(process.execPath, [join(application, 'older.mjs'), address]);
+      assert.equal(output, '[[{"b":1},2],true,false,["a",{"b":1}]]\n');
+      const [{ key }] = await node.list({ prefix: `v${major}` }).toArray();
+      assert.ok((await node.get(key)).ttlMs <= 60_000);
+    });
+  }
 
   await t.test('the adapters of docs/recipes.md run as pasted, without environment variables', async () => {
     const listen = ".listen(0, '127.0.0.1', function () { console.log(`http://127.0.0.1:${this.address().port}`); })";

@@ -106,7 +106,7 @@ test('python with its libraries', {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const cwd = copyOf(t, 'django');
-  await mustRun('python3', ['-m', 'pip', 'install', '--no-compile', '--target', cwd, 'django~=5.2', 'redis~=8.0']);
+  await mustRun('python3', ['-m', 'pip', 'install', '--no-compile', '--target', cwd, 'django~=6.1', 'redis~=8.2']);
   const python = async (code) => (await run('python3', ['-c', code], { cwd })).output;
 
   await t.test('django keeps its sessions for two weeks, and reports a wrong keyspace', async () => {

@@ -11,7 +11,7 @@ import { root } from './lib/root.mjs';
 const hasPrograms = process.platform === 'linux' && spawnSync('git', ['--version']).status === 0;
 const skip = !hasPrograms && 'needs Linux and git';
 
-const COPIED = 'ci.mjs ci/choose.mjs ci/programs.mjs lib/node-versions.mjs lib/root.mjs lib/run.mjs';
+const COPIED = 'ci.mjs ci/choose.mjs ci/programs.mjs lib/root.mjs lib/run.mjs';
 const STAND_INS = {
   'scripts/ci/parts.mjs': `
     export const OTHERS = 'others';

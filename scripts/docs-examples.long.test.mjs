@@ -18,7 +18,7 @@ declare module 'keyv';
 declare module 'unstorage';
 `;
 const COMPILER_OPTIONS = {
-  target: 'es2023',
+  target: 'esnext',
   module: 'nodenext',
   strict: true,
   exactOptionalPropertyTypes: true,

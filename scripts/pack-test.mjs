@@ -1,24 +1,24 @@
 // `npm run pack-test`: tests the package as users get it. Installs kvorum in empty folders, from a packed file and from
-// a git URL, and follows the README: `npx kvorum demo`, and the application next to it. `--versions` runs applications
-// on every supported version of Node. Other arguments choose the steps whose name contains one of them.
+// a git URL, and follows the README: `npx kvorum demo`, and the application next to it. Arguments
+// choose the steps whose name contains one of them.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { nodeMajors, nodeOf } from './lib/node-versions.mjs';
 import { pack } from './lib/pack.mjs';
 import { checkContent, lintPackage, loadProtos } from './lib/pack-checks.mjs';
 import * as loaders from './lib/pack-loaders.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 import { readmeApplication } from './lib/readme.mjs';
 import { root } from './lib/root.mjs';
-import { mustRun, npm, npmCommand, tool } from './lib/run.mjs';
+import { mustRun, npm, npmCommand, run, tool } from './lib/run.mjs';
 import { step } from './lib/step.mjs';
 
 const READY_MS_MAX = 60_000;
+const PLATFORM = `${process.platform}-${process.arch}`;
 
 const TYPED = `
 import { KvorumError, type KvorumNode, startNode, type StartOptions } from 'kvorum';
@@ -72,7 +72,7 @@ await node.close();
 `;
 const TSCONFIG = {
   compilerOptions: {
-    target: 'es2023',
+    target: 'esnext',
     module: 'nodenext',
     strict: true,
     exactOptionalPropertyTypes: true,
@@ -176,7 +176,7 @@ async function loadBothWays(folder) {
 
 /** Jest and Vitest without any settings, in a CommonJS project. */
 async function useTestRunners(folder) {
-  await npm(['install', '--prefer-offline', '--ignore-scripts', file, 'jest@30', 'vitest@3', 'vite@6'], folder);
+  await npm(['install', '--prefer-offline', '--ignore-scripts', file, 'jest@30', 'vitest@5', 'vite@8'], folder);
   writeFileSync(join(folder, 'jest-a.test.js'), loaders.JEST);
   writeFileSync(join(folder, 'jest-b.test.js'), loaders.JEST_FAKE_FROM_START);
   writeFileSync(join(folder, 'vitest.test.mjs'), loaders.VITEST);
@@ -186,7 +186,7 @@ async function useTestRunners(folder) {
 }
 
 async function resolveTypes(folder) {
-  await npm(['install', '--prefer-offline', '--ignore-scripts', file, 'typescript@5', '@types/node@20'], folder);
+  await npm(['install', '--prefer-offline', '--ignore-scripts', file, 'typescript@5', '@types/node@26'], folder);
   for (const kind of ['ts', 'cts', 'mts']) writeFileSync(join(folder, `anywhere.${kind}`), loaders.TYPED_ANYWHERE);
   writeFileSync(join(folder, 'mixed.mts'), loaders.TYPED_MIXED);
   const compilers = { 5: join(folder, 'node_modules/typescript/bin/tsc'), 7: tool('typescript', 'bin', 'tsc') };
@@ -238,20 +238,43 @@ require('./node_modules/kvorum/lib/cjs/kvorum.js').startNode(options).then(async
 }
 
 /** The thread that encrypts is a file of its own, with a dependency that nothing else loads. */
-async function encryptBackup(folder, node = { command: process.execPath, prefix: [] }) {
+async function encryptBackup(folder) {
   const identity = await generateIdentity();
   writeFileSync(join(folder, 'backup.key'), identity);
-  await runProgram(folder, 'encrypted.mjs', encryptedBackup(await identityToRecipient(identity)), node);
+  await runProgram(folder, 'encrypted.mjs', encryptedBackup(await identityToRecipient(identity)));
 }
 
-async function runOnVersions(folder) {
-  for (const major of nodeMajors) {
-    const program = `if (!process.version.startsWith('v${major}.')) throw new Error(process.version);\n${REQUIRED}`;
-    await runProgram(folder, 'required.cjs', program, nodeOf(major));
-    await runProgram(folder, 'both-ways.cjs', loaders.BOTH_WAYS, nodeOf(major));
-    await encryptBackup(folder, nodeOf(major));
-    console.log(`       on Node ${major}`);
+/** Installs a package that contains a program, and resolves with the program's path. */
+async function installRuntime(name, version, path) {
+  const folder = makeFolder(`${name.replace('/', '-')}-${version}`);
+  await npm(['install', '--prefer-offline', '--ignore-scripts', `${name}@${version}`], folder);
+  return join(folder, 'node_modules', name, path);
+}
+
+/** Version 20 also shows that the package has no newer syntax, which would fail before the refusal. */
+async function refuseOlderNodes(folder) {
+  for (const major of [20, 24]) {
+    const command = await installRuntime(`node-${PLATFORM}`, major, 'bin/node');
+    const refusal = `kvorum needs Node.js 26 or newer, but this is v${major}.`;
+    for (const line of ['serve --data-dir refused', 'put a 1', '--version']) {
+      const { code, output } = await run(command, ['node_modules/kvorum/lib/bin.js', ...line.split(' ')], {
+        cwd: folder,
+      });
+      assert.deepEqual([code, output.slice(0, refusal.length)], [2, refusal], output);
+    }
+    for (const prefix of [[], ['--no-experimental-require-module']])
+      await runProgram(folder, 'refused.cjs', loaders.refused(refusal), { command, prefix });
+    assert.ok(!existsSync(join(folder, 'refused')));
   }
+}
+
+async function useBunAndDeno(folder) {
+  const { startNode } = await import('../lib/kvorum.js');
+  await using node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const bun = await installRuntime(`@oven/bun-${PLATFORM.replace('arm64', 'aarch64')}`, 1, 'bin/bun');
+  const deno = await installRuntime(`@deno/${PLATFORM}${process.platform === 'linux' ? '-glibc' : ''}`, 2, 'deno');
+  for (const [command, ...prefix] of [[bun], [deno, 'run', '--allow-all']])
+    await runProgram(folder, 'runtime.mjs', loaders.otherRuntime(node.clientAddress), { command, prefix });
 }
 
 await preparePackage();
@@ -276,6 +299,8 @@ const steps = [
   ['require() instead of import', () => runProgram(application, 'required.cjs', REQUIRED)],
   ['require() beside import, also where it cannot load ES modules', () => loadBothWays(application)],
   ['Jest and Vitest, also with fake timers', () => useTestRunners(commonJs)],
+  ['an older Node.js is refused', () => refuseOlderNodes(application)],
+  ['Bun and Deno run the client and a test node', () => useBunAndDeno(application)],
   ['types under every moduleResolution', () => resolveTypes(commonJs)],
   ['the command encrypts and decrypts a backup', () => encryptBackup(application)],
   ['a node backs up to a bucket', () => backUpToBucket(application)],
@@ -288,9 +313,8 @@ const steps = [
       await runReadme(fromGit);
     },
   ],
-  ...(process.argv.includes('--versions') ? [['other versions of Node', () => runOnVersions(application)]] : []),
 ];
-const words = process.argv.slice(2).filter((word) => word !== '--versions');
+const words = process.argv.slice(2);
 // The other steps need the first.
 const chosen = steps.filter(
   ([name], at) => at === 0 || words.length === 0 || words.some((word) => name.includes(word)),

@@ -26,7 +26,7 @@ const required = exported.filter((name) => Object.values(exports).some((to) => t
 async function bundle(names, outdir) {
   const { outputFiles, metafile } = await build({
     entryPoints: names.map((out) => ({ out, in: join(root, 'packages', ENTRIES[out]) })),
-    ...{ bundle: true, splitting: true, format: 'esm', platform: 'node', target: 'node20.19' },
+    ...{ bundle: true, splitting: true, format: 'esm', platform: 'node', target: 'node26' },
     ...{ absWorkingDir: root, outdir, chunkNames: 'part-[hash]', write: false, metafile: true },
     external: Object.keys(dependencies),
   });
@@ -76,7 +76,7 @@ async function credentialsThread() {
   const name = 's3-credentials-worker.js';
   const { outputFiles, metafile } = await build({
     entryPoints: [`packages/server/dist/env/${name}`],
-    ...{ bundle: true, format: 'esm', platform: 'node', target: 'node20.19', absWorkingDir: root, write: false },
+    ...{ bundle: true, format: 'esm', platform: 'node', target: 'node26', absWorkingDir: root, write: false },
     ...{ mainFields: ['module', 'main'], conditions: ['module'], metafile: true },
     ...{ minifyWhitespace: true, lineLimit: 200 },
   });
@@ -117,7 +117,7 @@ async function commonJs() {
   const banner = `"use strict";\nconst libUrl = require("node:url").pathToFileURL(__dirname).href;`;
   const convert = async ({ path, text }) => {
     const url = text.includes('import.meta.url') ? { banner, define: { 'import.meta.url': 'libUrl' } } : {};
-    const options = { format: 'cjs', platform: 'node', target: 'node20.19', banner: '"use strict";', ...url };
+    const options = { format: 'cjs', platform: 'node', target: 'node26', banner: '"use strict";', ...url };
     // Jest has no `import()` either.
     return [path, (await transform(text, { ...options, supported: { 'dynamic-import': false } })).code];
   };

@@ -4,7 +4,6 @@
 // `--shard I/N` runs only the Ith of N shares of the chosen files.
 // Prints a line per file with its notes (`t.diagnostic`), the reason of each skip, the details of each failure, and in
 // the end `N passed, N failed, N skipped`. Exit code 1 if a test failed or none was found.
-import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { partOfTest, shardFilter } from './ci/choose.mjs';
@@ -38,14 +37,6 @@ const SHARED = [
   /^packages\/client\/src\/adapters\/sharded/,
 ];
 const TEST_TIMEOUT_MS = 180_000;
-/** A container's CPU time, and the period in which it may use it; `max` if there is no limit. */
-const CPU_LIMIT = '/sys/fs/cgroup/cpu.max';
-
-/** Node.js 20 counts all cores of the machine, even if its container may use fewer. */
-function cores() {
-  const [quota, period] = existsSync(CPU_LIMIT) ? readFileSync(CPU_LIMIT, 'utf8').split(' ').map(Number) : [];
-  return Math.min(availableParallelism(), Math.ceil(quota / period) || Number.POSITIVE_INFINITY);
-}
 
 /** The start and the end of an error, which often quotes a long output that ends with the cause. */
 function shortened(error) {
@@ -114,7 +105,7 @@ async function runAll(paths, failsSkips) {
     }
   };
   await work(alone);
-  await Promise.all(Array.from({ length: cores() }, () => work(others)));
+  await Promise.all(Array.from({ length: availableParallelism() }, () => work(others)));
   return results;
 }
 

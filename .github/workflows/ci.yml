@@ -21,18 +21,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04-arm, macos-15]
-        node: ["26"]
-        # The oldest Node.js that kvorum supports, and the one before the newest.
-        include:
-          - { os: ubuntu-24.04, node: "20.19.0" }
-          - { os: ubuntu-24.04, node: "24" }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm test
   windows:
     runs-on: windows-2025

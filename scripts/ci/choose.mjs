@@ -1,6 +1,5 @@
 // Which parts `.ci/run` runs, and with which commands.
 import { spawnSync } from 'node:child_process';
-import { nodeMajors, nodeOf } from '../lib/node-versions.mjs';
 import { root } from '../lib/root.mjs';
 import { OTHERS, parts } from './parts.mjs';
 
@@ -53,21 +52,18 @@ export function shardFilter(text) {
 
 /** Each command is a program and its arguments. */
 export function commandsOf(name, seed, shard) {
-  const { tests, scenarios, scripts, isInMemory, isOnOldestNode } = parts[name];
+  const { tests, scenarios, scripts, isInMemory } = parts[name];
   const files = shard === undefined ? `--part ${name}` : `--part ${name} --shard ${shard}`;
   const lines = [...(tests === undefined ? [] : [`test --no-skips ${files}`]), ...(scripts?.(seed) ?? [])];
   if (scenarios !== undefined) {
-    const others = all.filter((other) => other !== name && !parts[other].isOnOldestNode);
+    const others = all.filter((other) => other !== name);
     const named = others.flatMap((other) => parts[other].scenarios ?? []);
     const chosen = scenarios === OTHERS ? named.map((scenario) => `--skip ${scenario}`) : scenarios;
     const place = isInMemory ? ['--in-memory'] : [];
     // With less data, the writes during the moves would use up much of the limit for moved bytes.
     lines.push([`cluster-test --no-skips --seed ${seed} --megabytes 20`, ...place, ...chosen].join(' '));
   }
-  const { command, prefix } = isOnOldestNode ? nodeOf(nodeMajors[0], 'npm') : { command: 'npm', prefix: [] };
-  return lines
-    .map((line) => line.split(' '))
-    .map(([script, ...args]) => [command, ...prefix, 'run', script, '--', ...args]);
+  return lines.map((line) => line.split(' ')).map(([script, ...args]) => ['npm', 'run', script, '--', ...args]);
 }
 
 /** Each change of the code draws another seed, and a change of the docs does not. */

@@ -25,18 +25,8 @@ const scenariosOf = (words) =>
 const namesOf = (list) => list.map(({ name }) => name).sort();
 
 test('all parts together run each scenario once, except soak and overwrite', () => {
-  const names = chooseParts(['all']).filter((name) => !parts[name].isOnOldestNode);
+  const names = chooseParts(['all']);
   assert.deepEqual([...namesOf(scenariosOf(names)), 'overwrite', 'soak'].sort(), namesOf(scenarios));
-});
-
-test('the part oldest-node runs each command on the oldest Node.js that package.json allows', () => {
-  const commands = commandsOf('oldest-node', 1).map((command) => /@(\d+) -- npm run (\S+)/.exec(command.join(' ')));
-  assert.deepEqual(
-    commands.map(([, , script]) => script),
-    ['check', 'test', 'crash-test', 'cluster-test'],
-  );
-  for (const [, major] of commands)
-    assert.match(JSON.parse(read('package.json')).engines.node, RegExp(`^>=${major}\\.`));
 });
 
 test('each test file is in exactly one job of the workflows', () => {

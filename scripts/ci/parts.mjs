@@ -8,7 +8,6 @@
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `isInMemory`: the nodes of its scenarios keep their data in memory, so that a slow disk does not fail them.
 // - `scripts(seed)`: npm scripts with their arguments.
-// - `isOnOldestNode`: it repeats what other parts run, on the oldest supported version of Node.js.
 // - `isExtra`: it runs only by name, or with `extra` or `all`.
 // - `minutesMax`: the time limit of each command, if the usual one is too short.
 
@@ -62,8 +61,8 @@ export const parts = {
     ],
   },
   pack: {
-    about: "the packed file: install, publint, and the README's program",
-    scripts: () => ['pack-test publint npx'],
+    about: "the packed file: install, publint, the README's program, and the refusal of an older Node.js",
+    scripts: () => ['pack-test publint npx older'],
   },
 
   slow: {
@@ -130,14 +129,6 @@ export const parts = {
     scenarios: ['off-site', 'off-site-rclone'],
     isExtra: true,
   },
-  'oldest-node': {
-    about: 'check, the short tests, the crash test and the short scenarios, on the oldest supported Node.js',
-    isOnOldestNode: true,
-    needs: NETWORK,
-    scripts: (seed) => ['check', 'test', `crash-test --rounds 10 --seed ${seed}`],
-    scenarios: 'join crash wipe removed stop-all recover rolling-restart partition flood-tls'.split(' '),
-    isExtra: true,
-  },
   memory: {
     about: 'npm run memory-test, also with --keys-last',
     scripts: () => ['memory-test', 'memory-test --keys-last'],
@@ -173,11 +164,11 @@ export const parts = {
     isExtra: true,
   },
   docs: {
-    about: "the manual's commands, the examples, pack-test --versions, and each long test without another part",
+    about: "the manual's commands, the examples, pack-test, and each long test without another part",
     needs: [...SHELLS, 'actionlint', 'prometheus'],
     // Also the files of a new folder.
     tests: [''],
-    scripts: () => ['pack-test --versions'],
+    scripts: () => ['pack-test'],
     isExtra: true,
   },
   'kubernetes-short': {

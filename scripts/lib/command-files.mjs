@@ -8,13 +8,10 @@ import { root } from './root.mjs';
 /** What the commands for keys load with `import()`. */
 const KEY_MODULES = ['./get.js', './writes.js', './ls.js', './client/credentials.js', './usage/explain-usage.js'];
 
-/** Node.js 21 to 22.2 lack this function. */
-const POLYFILL = "process.getBuiltinModule ??= (await import('node:module')).createRequire(import.meta.url);";
-
 /** Path → content. `node:vm` runs only scripts, so the second file is a function that launch.ts calls. */
 export async function commandFiles(lib) {
   const main = await singleFile('main', KEY_MODULES, { define: { 'import.meta.url': 'binUrl' } });
-  const bin = await singleFile('bin', ['./launch.js'], { banner: { js: POLYFILL } });
+  const bin = await singleFile('bin', ['./launch.js']);
   return [
     // Tools such as publint take a file without an `import` or `export` statement for CommonJS.
     [join(lib, 'bin.js'), `${bin}export {};\n`],
@@ -29,7 +26,7 @@ export async function commandFiles(lib) {
 async function singleFile(name, inlined, options) {
   const { outputFiles } = await build({
     entryPoints: [`packages/cli/dist/${name}.js`],
-    ...{ bundle: true, format: 'esm', platform: 'node', target: 'node20.19', absWorkingDir: root, write: false },
+    ...{ bundle: true, format: 'esm', platform: 'node', target: 'node26', absWorkingDir: root, write: false },
     // Names stay, and lines are short, for stack traces.
     ...{ minifyWhitespace: true, minifySyntax: true, lineLimit: 200 },
     ...options,

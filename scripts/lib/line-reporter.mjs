@@ -32,7 +32,7 @@ function cpuSeconds() {
   return (user + system) / 1e6 + ticks / 100;
 }
 
-/** The runner's own summary has no place, or on Node.js 26 the start of the first file. */
+/** The runner's own summary has no place, or the start of the first file. */
 function note({ data: { message, line = 1, column = 1 } }) {
   return line === 1 && column === 1 ? undefined : { note: message };
 }

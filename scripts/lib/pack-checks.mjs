@@ -8,7 +8,7 @@ import { root } from './root.mjs';
 import { mustRun, npm } from './run.mjs';
 
 /** Exact versions, so that a new rule does not fail an old commit. */
-const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
+const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.6'];
 
 /** Checks that the package has code, docs without dead links and the license, but no tests. Returns its files. */
 export function checkContent(folder) {

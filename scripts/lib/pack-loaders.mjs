@@ -26,6 +26,40 @@ const assert = require('node:assert/strict');
 })();
 `;
 
+/** CommonJS, for an older Node.js. Each way to a client or a node fails with `refusal`. */
+export const refused = (refusal) => `
+const assert = require('node:assert/strict');
+const isRefusal = (error) => error.message.startsWith('${refusal}');
+for (const name of ${JSON.stringify(ENTRIES)}) require(name);
+assert.throws(() => require('kvorum/client').createClient(), isRefusal);
+assert.rejects(require('kvorum/client').connect(), isRefusal);
+assert.rejects(require('kvorum').startNode({ dataDir: 'refused' }), isRefusal);
+assert.rejects(require('kvorum/testing').testNode(), isRefusal);
+`;
+
+/** For Bun and Deno. */
+export const otherRuntime = (address) => `
+import assert from 'node:assert/strict';
+import { connect } from 'kvorum/client';
+import { testNode } from 'kvorum/testing';
+
+await using client = await connect('${address}');
+await using node = await testNode();
+for (const kv of [client, node]) {
+  await using lock = await kv.lock('a');
+  const { revision } = await kv.json.set('user', { name: 'ann' }, { ttl: '1m' });
+  assert.deepEqual(await kv.list({ prefix: 'user' }).map((row) => row.json()).toArray(), [{ name: 'ann' }]);
+  for await (const event of kv.watch({ key: 'user', fromRevision: revision }).events()) {
+    assert.equal(event.type, 'put');
+    break;
+  }
+  await kv.queue('q').add('job');
+  await (await kv.queue('q').take()).done();
+}
+await node.advance('2m');
+assert.equal(await node.get('user'), undefined);
+`;
+
 /** A node on disk and its client under fake timers. A fake day must not end the lock. */
 const REAL_NODE = `
 test('a node and a client, with fake timers', async () => {

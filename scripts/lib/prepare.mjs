@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { root } from './root.mjs';
 import { npmCommand, run, tool } from './run.mjs';
 
-const NODE_MIN = [20, 19];
+const NODE_MIN = 26;
 
 /** Prints `output` and the message, and ends the process. */
 export function fail(message, output) {
@@ -16,9 +16,10 @@ export function fail(message, output) {
 
 /** Ends the process if Node is too old. */
 export function requireNode() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major > NODE_MIN[0] || (major === NODE_MIN[0] && minor >= NODE_MIN[1])) return;
-  fail(`Node.js ${NODE_MIN.join('.')} or newer is needed, this is ${process.versions.node} (${process.execPath})`);
+  if (Number.parseInt(process.versions.node, 10) >= NODE_MIN) return;
+  fail(
+    `Node.js ${NODE_MIN} or newer is needed, but this is ${process.version} (${process.execPath}). Install Node.js ${NODE_MIN}`,
+  );
 }
 
 function readJson(path) {

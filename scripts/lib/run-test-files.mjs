@@ -1,7 +1,6 @@
 // Runs test files one after the other in this process. `test-file.mjs` starts it and reads the output of
 // `line-reporter.mjs`.
 import { createHook } from 'node:async_hooks';
-import { readdirSync } from 'node:fs';
 import { Server } from 'node:net';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -26,18 +25,6 @@ function fail(error) {
   process.exit(1);
 }
 
-/**
- * After a synchronous `stat` of a pipe, Node.js 20 does not follow links to modules, and so loads a second copy of
- * them. The command loads other packages on demand, so their paths are resolved now; Node.js remembers the results.
- */
-function followLinks() {
-  for (const name of ['client', 'core', 'protocol', 'server']) {
-    const folder = new URL(`../../node_modules/@kvorum/${name}/dist/`, import.meta.url);
-    for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }))
-      if (/(?<!\.test)\.js$/.test(file)) import.meta.resolve(new URL(file, folder).href);
-  }
-}
-
 /** A test that forgets an address passes alone, and fails beside another one or a running node. So it always fails. */
 function refuseDefaultPorts() {
   const listen = Reflect.get(Server.prototype, 'listen');
@@ -49,7 +36,6 @@ function refuseDefaultPorts() {
 }
 
 refuseDefaultPorts();
-if (process.argv.some((path) => /packages.cli.dist/.test(path))) followLinks();
 
 // For properties without a seed of their own.
 if ((process.env.FC_SEED ?? '') !== '')

@@ -1,6 +1,5 @@
-// Runs test files in a separate process and returns the result of each test. `node --test` with a reporter has
-// problems: in Node 20 the end of a file can come before its tests, a hanging file looks like a slow one, and each file
-// loads and compiles everything again.
+// Runs test files in a separate process and returns the result of each test. With `node --test`, a hanging file
+// looks like a slow one, and each file loads and compiles everything again.
 import { spawn } from 'node:child_process';
 import { availableParallelism, loadavg } from 'node:os';
 import { createInterface } from 'node:readline';

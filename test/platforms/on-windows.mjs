@@ -65,7 +65,7 @@ test('backup', async () => {
 });
 
 test('lock passes spaces, quotes and the signs of the shell to a .cmd file', async () => {
-  const args = ['a b', '', 'folder\\', 'a&b', 'a | b', '>c', '(^)', 'say "hi"', "it's"];
+  const args = ['a b', '', 'folder\\', 'a&b', 'a | b', '>c', '(^)', 'say "hi"', "it's", '"&mkdir made&"'];
   assert.equal(await kvorum('lock', 'a', '--', 'jobs\\print.cmd', ...args), JSON.stringify(args));
 });
 
@@ -75,7 +75,7 @@ test('the name of a .cmd file can have a space', { skip: isWine && "Wine's cmd.e
 });
 
 test('an argument that a .cmd file would run or change is refused, but another program gets it', async () => {
-  const args = ['"&mkdir made&"', '%OS%'];
+  const args = ['a\n&mkdir made', '%OS%'];
   for (const arg of args) {
     const { code, err } = await start('lock', 'a', '--', 'jobs/print', arg).ended;
     assert.deepEqual([code, existsSync('made')], [2, false]);

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 /** Entry point of the command. */
 import { readFileSync } from 'node:fs';
+import { nodeProblem } from '@kvorum/client/internal/node/require-node.js';
 import { version } from '@kvorum/server/version.js';
 
 /** With a lower limit, Node.js fails with an unhelpful error while it loads modules. */
@@ -15,6 +16,11 @@ function openFilesLimit(): number {
   }
 }
 
+const problem = nodeProblem();
+if (problem !== undefined) {
+  console.error(problem);
+  process.exit(2);
+}
 const limit = openFilesLimit();
 if (limit < OPEN_FILES_MIN) {
   console.error(

@@ -1,6 +1,7 @@
 /**
- * Keeps V8's compiled code of a script in the user's cache folder, since Node.js 20 has no `enableCompileCache`. The
- * cache only saves time, so the script runs without it whenever it cannot be read, written or trusted.
+ * Keeps V8's compiled code of a script in the user's cache folder. Unlike `enableCompileCache`, it checks who can
+ * write that file. The cache only saves time, so the script runs without it whenever it cannot be read, written or
+ * trusted.
  */
 import {
   existsSync,

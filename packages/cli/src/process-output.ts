@@ -1,10 +1,9 @@
 /** What happens when stdout or stderr can't be written: a command ends, a node continues. */
-import { closeSync, writeSync } from 'node:fs';
+import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import process from 'node:process';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isatty } from 'node:tty';
 import { exitCodes } from './exit-codes.js';
 
 /** How long a stopping node waits for a slow reader of its last lines. */
@@ -19,23 +18,15 @@ export interface ProcessOutput {
 
 /** Handles output errors of this process. */
 export function guardOutput(): ProcessOutput {
-  const terminals = [0, 1, 2].filter((fd) => isatty(fd));
   const streams: readonly (Writable & { readonly fd: number })[] = [process.stdout, process.stderr];
-  // Does not use `fstatSync`: after calling it on a pipe, Node.js 20 no longer follows links to modules, and loads some
-  // of them twice.
   for (const stream of streams) if (!(stream instanceof Socket)) writeWhole(stream);
   let isOutliving = false;
-  function exitNow(code: number): never {
-    // Node.js 20 aborts if it can't restore the settings of a closed terminal. It skips closed file descriptors.
-    for (const fd of terminals) if (!isatty(fd)) closeSync(fd);
-    process.exit(code);
-  }
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (isOutliving) return;
     // If the reader closes the pipe early, as in `kvorum ls | head`, exit silently.
-    if (error.code === 'EPIPE') exitNow(exitCodes.ok.code);
+    if (error.code === 'EPIPE') process.exit(exitCodes.ok.code);
     process.stderr.write(`kvorum: cannot write to standard output: ${error.message}\n`);
-    exitNow(exitCodes.failed.code);
+    process.exit(exitCodes.failed.code);
   });
   // The command can continue without stderr.
   process.stderr.on('error', () => undefined);
@@ -50,7 +41,7 @@ export function guardOutput(): ProcessOutput {
       const streams = [process.stdout, process.stderr];
       const flushed = Promise.all(streams.map((stream) => new Promise((resolve) => stream.write('', resolve))));
       await (isOutliving ? Promise.race([flushed, sleep(LAST_WORDS_MS)]) : flushed);
-      exitNow(code);
+      process.exit(code);
     },
   };
 }

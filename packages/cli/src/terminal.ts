@@ -81,7 +81,7 @@ function processControl(): Omit<ProcessControl, 'outliveReaders'> {
       return () => {
         process.off('message', run);
         process.off('disconnect', onGone);
-        if (process.connected) process.disconnect();
+        if (process.connected) process.disconnect?.();
       };
     },
     sendParent(message) {

@@ -6,6 +6,7 @@ import { parseTarget } from './base/target.js';
 import { tlsOf } from './base/tls.js';
 import { Client } from './client.js';
 import { createNodeDeps } from './node/node-deps.js';
+import { requireNode } from './node/require-node.js';
 
 /**
  * Connects to a cluster. One reachable server is enough to find the others. Without a target, it connects to a node on
@@ -41,6 +42,7 @@ export function createClient(
   options: ClientOptions = {},
   deps?: ClientDeps,
 ): Client {
+  requireNode();
   const resolved = resolveClientOptions(options);
   const parsed = parseTarget(target);
   const { addresses: seeds } = parsed;

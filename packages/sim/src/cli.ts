@@ -8,7 +8,6 @@ import { OptionError } from '@kvorum/server/internal/options/option-error.js';
 import { omitStacks, runInProcesses } from './jobs.js';
 import { measureGossip } from './gossip/command.js';
 import { huntAll, runOneGroup } from './mutations/command.js';
-import { assertNode } from './node-version.js';
 import { readOptions, type SimOptions, USAGE } from './options.js';
 import { type Answer, ordersOf, runOrder } from './order.js';
 import { printFailure, printGroupFailures, Totals } from './output.js';
@@ -16,13 +15,12 @@ import { shrink } from './shrink.js';
 
 export async function runCli(args: readonly string[]): Promise<number> {
   try {
-    const options = readOptions(args, process.env);
+    const options = readOptions(args);
     if (options.isHelp) {
       process.stdout.write(USAGE);
       return 0;
     }
     console.log(`node ${process.version}, commit ${commit()}`);
-    assertNode(process.version, options.expectNode);
     if (options.gossip !== undefined) return measureGossip(options.gossip, (line) => console.log(line));
     if (options.group !== undefined) return await runOneGroup(options.group, options.hunt?.names[0]);
     if (options.hunt !== undefined) return await huntAll(options.hunt);

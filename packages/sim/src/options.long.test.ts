@@ -2,22 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readKnobs } from './fixed-knobs.js';
 import { drawKnobs } from './knobs.js';
-import { assertNode } from './node-version.js';
 import { readOptions } from './options.js';
 
-const read = (text: string, env = {}) => readOptions(text === '' ? [] : text.split(' '), env);
+const read = (text: string) => readOptions(text === '' ? [] : text.split(' '));
 
 test('defaults', () => {
-  const { seeds, jobs, fixed, steps, hunt, expectNode } = read('');
+  const { seeds, jobs, fixed, steps, hunt } = read('');
   assert.deepEqual(
-    { seeds, jobs, fixed, steps, hunt, expectNode },
+    { seeds, jobs, fixed, steps, hunt },
     {
       seeds: [1],
       jobs: 2,
       fixed: {},
       steps: undefined,
       hunt: undefined,
-      expectNode: undefined,
     },
   );
 });
@@ -96,7 +94,6 @@ const wrong: readonly (readonly [args: string, message: RegExp])[] = [
   ['--group 42949672960', /^--group: "42949672960" is invalid; allowed: an integer from 0 to 42949672959$/],
   ['--gossip --nodes 7', /^--nodes: "7" is invalid; allowed: an integer from 32 to 4000$/],
   ['--gossip --seeds 7', /^--seeds: "7" is invalid; allowed: not with --gossip$/],
-  ['--expect-node 19', /^--expect-node: "19" is invalid; allowed: an integer from 20 to 99$/],
   ['--sed 4', /^unknown option --sed: did you mean --seed\?$/],
   ['-s', /^unknown option -s: the options are --seed, /],
   ['--seed', /^--seed: "" is invalid; allowed: a value behind it$/],
@@ -117,14 +114,4 @@ test('gossip has a thousand members by default, and its --nodes is separate from
   const { fixed, gossip } = read('--gossip --nodes 64 --seed 3');
   assert.deepEqual([gossip, fixed], [{ seed: 3, nodes: 64 }, {}]);
   assert.equal(read('--nodes 5').gossip, undefined);
-});
-
-test('the version of Node.js must be new enough, and the requested one', () => {
-  assertNode('v20.19.0', undefined);
-  assertNode('v22.1.0', 22);
-  assert.throws(() => assertNode('v20.18.3', undefined), /node: "v20.18.3" is invalid; allowed: 20.19 or newer/);
-  assert.throws(() => assertNode('v20.20.2', 22), /--expect-node: 22 is invalid; allowed: 20, because/);
-  assert.equal(read('', { KVORUM_EXPECT_NODE: '24' }).expectNode, 24);
-  assert.equal(read('--expect-node 26', { KVORUM_EXPECT_NODE: '24' }).expectNode, 26);
-  assert.throws(() => read('', { KVORUM_EXPECT_NODE: 'lts' }), /^OptionError: KVORUM_EXPECT_NODE: "lts" is invalid/);
 });

@@ -25,8 +25,6 @@ export interface SimOptions {
   readonly isShrunk: boolean;
   readonly isTraced: boolean;
   readonly isTwice: boolean;
-  /** The major version of Node.js that must run this. */
-  readonly expectNode: number | undefined;
   /** Bugs to plant (all if no name is given), each for at most this many seeds. */
   readonly hunt: HuntAsked | undefined;
   /** Measures gossip instead of running clusters. */
@@ -60,22 +58,11 @@ export const USAGE = `npm run sim -- [options]
   --shrink             look for a shorter run with fewer faults that still fails (one seed)
   --trace              print every line of the event log (one seed)
   --twice              repeat the first run, and every tenth one after it, and compare the event logs
-  --expect-node MAJOR  refuse other versions of Node.js; KVORUM_EXPECT_NODE does the same
   --mutations [NAME…]  plant known bugs, one at a time, and show which checker finds each, within --seeds seeds
   --gossip             measure gossip among 1,000 members, or --nodes N (32 to 4,000), with --seed
 `;
 
-const numberFlags = [
-  'seed',
-  'seeds',
-  'base-seed',
-  'group',
-  'jobs',
-  'nodes',
-  'faults-ms',
-  'steps',
-  'expect-node',
-] as const;
+const numberFlags = ['seed', 'seeds', 'base-seed', 'group', 'jobs', 'nodes', 'faults-ms', 'steps'] as const;
 const textFlags = ['seeds-file', 'faults', 'knobs'] as const;
 const switches = ['shrink', 'trace', 'twice', 'mutations', 'gossip', 'help'] as const;
 
@@ -94,7 +81,6 @@ const ranges: Readonly<Record<NumberFlag, readonly [min: number, max: number]>> 
   nodes: [1, 7],
   'faults-ms': [0, 600_000],
   steps: [1, 1_000_000_000],
-  'expect-node': [20, 99],
 };
 
 /** Range of `--nodes` with `--gossip`, and its default. */
@@ -102,7 +88,7 @@ const gossipNodes: readonly [min: number, max: number] = [32, 4_000];
 const GOSSIP_NODES = 1_000;
 
 /** Throws an {@link OptionError} for the first wrong option. */
-export function readOptions(args: readonly string[], env: Readonly<Record<string, string | undefined>>): SimOptions {
+export function readOptions(args: readonly string[]): SimOptions {
   const { given, names } = readFlags(args);
   checkTogether(given, names);
   const number = (flag: NumberFlag): number | undefined => readNumber(`--${flag}`, given.get(flag), ranges[flag]);
@@ -119,7 +105,6 @@ export function readOptions(args: readonly string[], env: Readonly<Record<string
   };
   const fixed = { ...readKnobs('--knobs', given.get('knobs')), ...definedOf(pinned) };
   checkVoters(fixed);
-  const node = env['KVORUM_EXPECT_NODE'] === '' ? undefined : env['KVORUM_EXPECT_NODE'];
   return {
     isHelp: given.has('help'),
     seeds: seedsFrom(number('seed'), seedsMax, baseSeed, seedsFile !== undefined),
@@ -132,7 +117,6 @@ export function readOptions(args: readonly string[], env: Readonly<Record<string
     isShrunk: given.has('shrink'),
     isTraced: given.has('trace'),
     isTwice: given.has('twice'),
-    expectNode: number('expect-node') ?? readNumber('KVORUM_EXPECT_NODE', node, ranges['expect-node']),
     hunt: given.has('mutations') ? { names: readMutations(names), baseSeed, seedsMax, jobs } : undefined,
     gossip: isGossip ? { seed: number('seed') ?? 1, nodes: nodes ?? GOSSIP_NODES } : undefined,
   };
@@ -197,10 +181,10 @@ function checkTogether(given: ReadonlyMap<Flag, string>, names: readonly string[
 
 /** Options that do something else than run seeds, with the options that they accept. Others would be ignored. */
 const goesWith: readonly (readonly [Flag, beside: readonly Flag[]])[] = [
-  ['group', ['mutations', 'expect-node', 'help']],
-  ['gossip', ['nodes', 'seed', 'expect-node', 'help']],
-  ['mutations', ['group', 'seeds', 'base-seed', 'jobs', 'expect-node', 'help']],
-  ['shrink', ['seed', 'nodes', 'faults-ms', 'faults', 'knobs', 'steps', 'expect-node', 'jobs', 'help']],
+  ['group', ['mutations', 'help']],
+  ['gossip', ['nodes', 'seed', 'help']],
+  ['mutations', ['group', 'seeds', 'base-seed', 'jobs', 'help']],
+  ['shrink', ['seed', 'nodes', 'faults-ms', 'faults', 'knobs', 'steps', 'jobs', 'help']],
 ];
 
 function readMutations(names: readonly string[]): readonly Mutation[] {

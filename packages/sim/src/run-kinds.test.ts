@@ -6,7 +6,7 @@ import { repeatArguments } from './output.js';
 import { kindOf, runKinds } from './run-kinds.js';
 import { incidentOf } from './splits/last-split.js';
 
-const orders = (args: string) => ordersOf(readOptions(args.replaceAll("'", '').split(' '), {}));
+const orders = (args: string) => ordersOf(readOptions(args.replaceAll("'", '').split(' ')));
 
 test('any ten consecutive seeds make at least two runs of each kind, and 100 groups', () => {
   for (let base = 0; base < 30; base += 1) {

@@ -13,7 +13,10 @@ const secretValue = /^(unknown option '-(?:[\w-]*(?:pass|token|identity|recipien
  * @param args all arguments
  */
 export function explainUsage(command: Command, reason: CommanderError, args: readonly string[]): CommandError {
-  const message = withoutKeys(reason.message.replace(/^error: /, '').replace(secretValue, "$1…'"));
+  // commander lists the arguments if there are too many. One of them may be a password.
+  const text =
+    reason.code === 'commander.excessArguments' ? reason.message.replace(/(got \d+):.*/s, '$1.') : reason.message;
+  const message = withoutKeys(text.replace(/^error: /, '').replace(secretValue, "$1…'"));
   return new CommandError('usage', message, { code: 'INVALID_USAGE', hint: hintFor(command, reason, args) });
 }
 

@@ -30,7 +30,7 @@ export class DirectSocket extends Socket {
     const holder = socket as Socket & { _handle?: Handle | null };
     const handle = holder._handle;
     if (typeof handle?.useUserBuffer !== 'function' || socket.destroyed || 'encrypted' in socket) return socket;
-    // Without a size, Node.js 26 returns only the first chunk.
+    // Without a size, `read` returns only the first chunk.
     const unread: Buffer | null = socket.readableLength > 0 ? socket.read(socket.readableLength) : null;
     holder._handle = null;
     const direct = new DirectSocket(handle, socket);
@@ -46,7 +46,7 @@ export class DirectSocket extends Socket {
     const memory = shared;
     const callback = (length: number): boolean => this.#onRead(new Uint8Array(memory, 0, length));
     const onread = { buffer: new Uint8Array(memory), callback };
-    super({ handle, allowHalfOpen, highWaterMark, onread } as SocketConstructorOpts);
+    super({ handle: handle as unknown, allowHalfOpen, highWaterMark, onread } as SocketConstructorOpts);
     this.#fd = handle.fd;
   }
 

@@ -77,7 +77,7 @@ test("Node's client gets its data back from our server, on many streams and with
 
 test("our client gets its data back from Node's server, windows grow, and close() ends both sides", async () => {
   const server = http2.createServer();
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: http2.ServerHttp2Stream) => {
     stream.respond({ ':status': 200 }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'x-end': 'data' }));
     stream.pipe(stream);

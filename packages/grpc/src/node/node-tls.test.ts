@@ -41,7 +41,7 @@ test("TLS with ALPN h2: Node's client against our server", async () => {
 
 test("TLS with ALPN h2: our client against Node's server", async () => {
   const server = http2.createSecureServer(pair);
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: http2.ServerHttp2Stream) => {
     stream.respond({ ':status': 200 });
     stream.pipe(stream);
   });

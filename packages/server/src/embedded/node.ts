@@ -2,6 +2,7 @@
 import type { ClientDeps, ClientOptions, Kv } from '@kvorum/client';
 import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
+import { requireNode } from '@kvorum/client/internal/node/require-node.js';
 import { createRealEnv } from '../env/real-env.js';
 import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
@@ -55,6 +56,7 @@ export interface KvorumNode extends Kv, Pick<Server, NodeParts> {
  * await kv.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<KvorumNode> {
+  requireNode();
   const { log, strictJson, spans, ...others } = options;
   // Every user of the machine can reach a port, also those who may not read the data directory.
   if (others.advertiseClientAddress === undefined) others.clientAddress ??= 'off';

@@ -5,6 +5,7 @@ import { ClientError, closedError } from '@kvorum/client/internal/base/errors.js
 import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
+import { requireNode } from '@kvorum/client/internal/node/require-node.js';
 import { readsOfTestNodes } from '@kvorum/client/internal/recipes/own-key.js';
 import type { Hold } from '@kvorum/client/internal/recipes/queue/hold.js';
 import { jobsOfTestNodes } from '@kvorum/client/internal/recipes/queue/test-jobs.js';
@@ -61,6 +62,7 @@ const advanceNames: ReadonlySet<string> = new Set(['waitForJobs']);
  * assert.equal(await kv.get('code'), undefined);
  */
 export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'spans'> = {}): Promise<TestNode> {
+  requireNode();
   const clientOptions = ownClientOptions(options);
   const time = new TestTime();
   const env: Env = {

@@ -16,10 +16,7 @@ const PROGRAM = `
   console.log((process.memoryUsage.rss() - before) / grown);
 `;
 
-const major = Number.parseInt(process.versions.node, 10);
-const skip = major > 20 && major < 26 && 'this V8 keeps freed pages, and has no flag against that';
-
-test('full collections give the memory of dead objects back, and V8 knows the flags', { skip }, async () => {
+test('full collections give the memory of dead objects back, and V8 knows the flags', async () => {
   const flags = ['--expose-gc', '--max-semi-space-size=4', '--input-type=module'];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, [...flags, '--eval', PROGRAM]);
   assert.equal(stderr, '');

@@ -32,9 +32,6 @@ const OBJECT_BYTES_MAX = 128 * 1024 * 1024;
 /** The same per millisecond of a short election timeout, so that the pause stays well below it. */
 const OBJECT_BYTES_PER_MS = 200 * 1024;
 
-/** Older versions of Node.js print an error for the flag `--memory-pool-timeout`. */
-const POOL_FLAG_NODE_MIN = 26;
-
 /** How much bytecode V8 may inline into one function: its own default, and the limit in an overload. */
 const INLINED_BYTES = { usual: 920, limited: 100 };
 const INLINING_FLAG = '--max-inlined-bytecode-size-cumulative';
@@ -102,7 +99,7 @@ export function dedicateHeap(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   // V8 would keep the pages that it has freed for 8 to 16 s. But when a node ends watches to make room for keys, the
   // keys need that memory at once. With 0, each full collection gives those pages back to the system.
-  if (Number.parseInt(process.versions.node, 10) >= POOL_FLAG_NODE_MIN) setFlagsFromString('--memory-pool-timeout=0');
+  setFlagsFromString('--memory-pool-timeout=0');
   growOnDemand();
   // Node.js can be built without it.
   if (process.features.inspector) shrinkAtRest();

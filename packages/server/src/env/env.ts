@@ -60,7 +60,7 @@ export interface Memory {
   readonly limitBytes: number;
   /** The limit of long-lived JavaScript objects. */
   readonly heapBytes: number;
-  /** The part of the limit that `malloc` may keep after it was freed, beyond what it keeps with Node.js 20. */
+  /** The part of the limit that `malloc` may keep after it was freed, beyond what it keeps with one arena. */
   readonly mallocBytes?: number;
   /** Keeps dead objects below about this size, if the process runs only nodes. */
   limitGarbage(bytes: number): void;

@@ -46,7 +46,7 @@ export class RealConnection implements Connection {
       return;
     }
     this.#socket.on('drain', () => handler.onDrain());
-    this.#socket.on('data', (chunk) => handler.onData(chunk));
+    this.#socket.on('data', (chunk: Buffer) => handler.onData(chunk));
   }
 
   write(bytes: Uint8Array): boolean {

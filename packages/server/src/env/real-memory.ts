@@ -6,7 +6,7 @@ import { cgroupLimit } from './cgroup-limit.js';
 import { limitGarbage } from './dedicated-heap.js';
 import type { Memory } from './env.js';
 
-/** glibc keeps freed memory for each thread. With Node.js 26, a full node then takes this much more than with 20. */
+/** glibc keeps freed memory for each thread. A full node then takes this much more than with one arena. */
 const ARENA_BYTES = 64 * 1024 * 1024;
 
 export function readMemory(): Memory {
@@ -19,8 +19,7 @@ export function readMemory(): Memory {
   const hasArenas = process.platform === 'linux' && process.env['MALLOC_ARENA_MAX'] !== '1';
   return {
     limitBytes,
-    mallocBytes:
-      hasArenas && Number.parseInt(process.versions.node, 10) > 20 ? Math.min(ARENA_BYTES, limitBytes / 8) : 0,
+    mallocBytes: hasArenas ? Math.min(ARENA_BYTES, limitBytes / 8) : 0,
     heapBytes: givenMiB > 0 ? givenMiB * 2 ** 20 : getHeapStatistics().heap_size_limit,
     limitGarbage,
   };

@@ -28,7 +28,7 @@ test('a turn has a limited number of slices, and a short read does not wait for 
   assert.equal(done.slices, TURN_MS);
   let short: Promise<string> | undefined;
   for (let turn = 0; done.slices < 1_001; turn += 1) {
-    const before = done.slices;
+    const before: number = done.slices;
     if (turn === 30) short = read();
     clock.runDeferred();
     assert.ok(done.slices > before && done.slices - before <= 2 * TURN_MS + 1, `turn ${turn}`);

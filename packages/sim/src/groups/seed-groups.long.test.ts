@@ -42,7 +42,7 @@ test('a bug that was found in a group can be found there again', async () => {
   assert.ok(found?.simulator === 'group' && !/seed/.test(found.message), found?.message);
   const again = againOf('quorumOfHalf', found);
   assert.equal(again, `--mutations quorumOfHalf --group ${found.number}`);
-  const { group, hunt: asked } = readOptions(again.split(' '), {});
+  const { group, hunt: asked } = readOptions(again.split(' '));
   assert.equal(await runOneGroup(group ?? -1, asked?.names[0]), 1);
   assert.equal(runGroup(found.number).violation, undefined, 'without the bug');
 });

@@ -19,4 +19,4 @@ try {
 } catch (error) {
   if (!(error instanceof StoreError)) throw error;
 }
-process.disconnect();
+process.disconnect?.();
