@@ -6,7 +6,7 @@
 //
 // Set KVORUM_BENCH_DIR to measure another disk than that of the system's temporary folder.
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -21,18 +21,7 @@ const PROCESSES_SHOWN = 3;
 const BENCH_MS = 20 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';
-const WITH_OPTIONS = [
-  'costs',
-  'etcd',
-  'footprint',
-  'hit-rate',
-  'many-keys',
-  'overload',
-  'recipes',
-  'redis',
-  'shards',
-  'workloads',
-];
+const WITH_OPTIONS = ['etcd', 'overload', 'recipes', 'redis'];
 
 function describeMachine() {
   const gibibytes = (totalmem() / 2 ** 30).toFixed(1);
@@ -74,13 +63,8 @@ function printCosts(profiles) {
 }
 
 async function runProfiled(name, options, isProfiled) {
-  if (!isProfiled) return runBench(name, options, undefined);
-  const profiles = mkdtempSync(join(tmpdir(), 'kvorum-profile-'));
-  try {
-    return await runBench(name, options, profiles);
-  } finally {
-    rmSync(profiles, { recursive: true, force: true });
-  }
+  using profiles = isProfiled ? mkdtempDisposableSync(join(tmpdir(), 'kvorum-profile-')) : undefined;
+  return await runBench(name, options, profiles?.path);
 }
 
 await preparePackage();

@@ -47,9 +47,9 @@ test('every source file that a page names exists', () => {
 });
 
 test('every benchmark that a page names exists', () => {
-  const table = read('docs/contributing/commands.md').split('## Further benchmarks')[1].split('\n## ')[0];
+  const table = read('docs/contributing/commands.md').split('## Benchmarks')[1].split('\n## ')[0];
   const inCommands = pages.flatMap((path) => [...read(path).matchAll(/npm run bench -- ([a-z][a-z-]*)/g)]);
-  const names = [...table.matchAll(/`([a-z-]+)`/g), ...inCommands].map(([, name]) => name);
+  const names = [...table.matchAll(/^\| `([a-z-]+)`/gm), ...inCommands].map(([, name]) => name);
   const missing = names.filter((name) => !existsSync(join(root, 'bench', `${name}.mjs`)));
   assert.deepEqual(missing, []);
 });

@@ -6,18 +6,7 @@ import { root } from '../../scripts/lib/root.mjs';
 import { parse, visit } from '../../scripts/lib/source.mjs';
 
 /** Targets for elapsed time that can't be replaced by CPU time, each with a reason. */
-const ON_THE_CLOCK = [
-  ['loop delay, p99.9', 'how long other requests wait; only the own work is counted'],
-  [
-    '3 nodes: put of one client against 1 / (RTT + sync + loop)',
-    'an upper limit, computed from figures of the same run',
-  ],
-  [', until a linearizable read passes', 'how long the node can’t answer; its CPU time has its own target'],
-  [', renewed', 'users compare the rate of keep-alives; the CPU time of the leader has its own target'],
-  ['jobs, concurrency', 'a ratio to plain writes and to BullMQ in the same run; users compare the rate'],
-  ['first paint with content', 'how long a person waits for the dashboard'],
-  ['longest write while', 'how long a writer waits for the new shards; most of it is messages and syncs'],
-];
+const ON_THE_CLOCK = [['jobs, concurrency', 'a ratio to BullMQ in the same run; users compare the rate']];
 
 /** The names of figures with a target for elapsed time, or for something per elapsed time. */
 function timedByTheClock(path, text) {

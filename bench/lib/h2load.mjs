@@ -1,7 +1,5 @@
 /** Uses h2load of nghttp2 as an independent client. */
 import { execFile, spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Why h2load can't be used; undefined if it can. */
@@ -23,22 +21,4 @@ export async function h2load({ url, file, requests, connections, streams }) {
   const [, rate] = /^finished in .*?, ([\d.]+) req\/s/m.exec(stdout) ?? [];
   const [, succeeded] = /(\d+) succeeded/.exec(stdout) ?? [];
   return { rate: Number(rate), failed: requests - Number(succeeded) };
-}
-
-/** The number of calls that the node has answered with OK. h2load counts every response as a success. */
-export async function succeeded(url) {
-  const { origin, pathname } = new URL(url);
-  const text = await (await fetch(`${origin}/metrics`)).text();
-  const row = new RegExp(`^kvorum_grpc_calls_total\\{method="${pathname.split('/').at(-1)}",code="OK"\\} (\\d+)$`, 'm');
-  return Number(row.exec(text)?.[1] ?? Number.NaN);
-}
-
-/** Creates a file with one length-prefixed, uncompressed gRPC message. */
-export function framed(folder, name, message) {
-  const file = join(folder, name);
-  const bytes = Buffer.alloc(5 + message.length);
-  bytes.writeUInt32BE(message.length, 1);
-  bytes.set(message, 5);
-  writeFileSync(file, bytes);
-  return file;
 }

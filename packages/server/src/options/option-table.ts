@@ -531,8 +531,7 @@ export const optionTable = {
   snapshotBytesPerSecond: option({
     group: 'Limits',
     kind: integer(0, 64 * GIB, 'bytesPerSecond'),
-    // Sending takes the leader's event loop 4 ms per MB: an eighth of its time at this rate. For the effect on puts,
-    // see bench/snapshot.mjs.
+    // Sending takes the leader's event loop 4 ms per MB: an eighth of its time at this rate.
     default: 32 * MIB,
     description:
       'maximum rate at which a node sends snapshots (copies of all data); 0 means no limit. Keep it above 4 MiB per second, or large snapshots of busy shards time out',

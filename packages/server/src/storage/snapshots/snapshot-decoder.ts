@@ -34,7 +34,7 @@ const COMMIT_BYTES = 2 * 1024 * 1024;
 /**
  * Approximate minimum. Large commits keep the disk from the logs of this and other nodes on it. With this value, the
  * p99 of puts during a snapshot rises by a factor of 1.6 to 1.8; with commits of 2 MB it was 2.3, and sending at half
- * the rate did not help (`npm run bench -- snapshot`).
+ * the rate did not help.
  */
 const COMMIT_BYTES_MIN = 128 * 1024;
 
