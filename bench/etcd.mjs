@@ -13,8 +13,7 @@ import { bytesOnDisk } from '../test/cluster/lib/scratch.mjs';
 import { prepareEtcd } from '../test/oracles/etcd/server.mjs';
 import { measureCalls, shuffledKeys } from './lib/calls.mjs';
 import { AGAINST, loadTable, medians, quotient, readCounts, table } from './lib/comparison.mjs';
-import { mainThreadMicrosOf } from './lib/cpu.mjs';
-import { cpuMicrosOf } from './lib/node-processes.mjs';
+import { cpuMicrosOf, mainThreadMicrosOf } from './lib/cpu.mjs';
 import { checkouts, etcd, Nodes } from './lib/nodes.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
@@ -124,7 +123,7 @@ function inTurn(work) {
 }
 
 async function measure(kind, folder, slices) {
-  const cluster = await Nodes.create(kind, folder, { size: 3 });
+  const cluster = await Nodes.create(kind, folder);
   const perNode = (bytes) => bytes / cluster.servers.length / MEGABYTE;
   const memory = () => perNode(cluster.servers.reduce((sum, server) => sum + server.residentBytes, 0));
   try {
@@ -169,8 +168,7 @@ function measureLoad(kind, cluster, { verb, inFlight, count, warmUp }, slices) {
 
 /** The CPU time includes what the servers do between their turns. */
 async function measureInTurns(load, count, slices) {
-  const serverMicros = () => load.pids.reduce((sum, pid) => sum + cpuMicrosOf(pid), 0);
-  const before = serverMicros();
+  const before = cpuMicrosOf(...load.pids);
   let [made, seconds, last] = [0, 0, undefined];
   const slice = { ...load, latencies: [], call: () => load.call(made++) };
   for (let left = slices; left > 0; left -= 1) {
@@ -178,7 +176,7 @@ async function measureInTurns(load, count, slices) {
     last = await inTurn(() => measureCalls({ ...slice, count: share }));
     if (share > 0) seconds += share / last.rate;
   }
-  return { ...last, rate: count / seconds, cpu: (serverMicros() - before) / count };
+  return { ...last, rate: count / seconds, cpu: (cpuMicrosOf(...load.pids) - before) / count };
 }
 
 /** From a random key, so it counts half of all on average, like the pages of a whole list. */

@@ -51,7 +51,7 @@ async function compare(kinds) {
 
 /** Each point has the load that was really sent, because a busy machine may not keep up. */
 async function measure(kind, folder) {
-  const cluster = await Nodes.create(kind, folder, { size: 3 });
+  const cluster = await Nodes.create(kind, folder);
   const result = { name: kind.name, points: [] };
   let burst;
   try {

@@ -4,8 +4,9 @@ import { decodeBatchRequest, encodeBatchRequest } from '../packages/protocol/dis
 import { encodeGetResponse } from '../packages/protocol/dist/kvorum/v1/read.js';
 import { decodeSetRequest, encodeSetRequest } from '../packages/protocol/dist/kvorum/v1/write.js';
 import { schema } from '../packages/protocol/dist/testing/schema.js';
-import { usedBy } from './lib/cpu.mjs';
-import { figure, median } from './lib/report.mjs';
+import { median } from '../test/lib/percentile.mjs';
+import { microsOfRounds } from './lib/cpu.mjs';
+import { figure } from './lib/report.mjs';
 
 const OPERATIONS = 500_000;
 const BATCH = 100;
@@ -24,44 +25,43 @@ const setBytes = encodeSetRequest(set);
 const batchBytes = encodeBatchRequest(batch);
 
 /** Median nanoseconds per call. */
-async function cost(call, calls) {
+function cost(call, calls) {
   let kept = 0;
   const run = () => {
     for (let n = 0; n < calls; n += 1) kept += call() === undefined ? 1 : 0;
   };
   run();
-  const rounds = [];
-  for (let round = 0; round < ROUNDS; round += 1) rounds.push((await usedBy(run)).main);
+  const rounds = microsOfRounds(ROUNDS, run);
   if (kept > 0) throw new Error('a codec gave nothing');
   return (median(rounds) / calls) * 1000;
 }
 
 /** Prints a codec's cost and that of protobufjs. */
-async function compare(name, operations, ours, theirs) {
+function compare(name, operations, ours, theirs) {
   const calls = OPERATIONS / operations;
-  figure(`${name}, 8 + 256 bytes`, (await cost(ours, calls)) / operations, 'ns', { most: 400 });
-  figure(`${name}, protobufjs`, (await cost(theirs, calls)) / operations, 'ns');
+  figure(`${name}, 8 + 256 bytes`, cost(ours, calls) / operations, 'ns', { most: 400 });
+  figure(`${name}, protobufjs`, cost(theirs, calls) / operations, 'ns');
 }
 
-await compare(
+compare(
   'SetRequest decode',
   1,
   () => decodeSetRequest(setBytes),
   () => SetRequest.decode(setBytes),
 );
-await compare(
+compare(
   'SetRequest encode',
   1,
   () => encodeSetRequest(set),
   () => SetRequest.encode(set).finish(),
 );
-await compare(
+compare(
   'GetResponse encode',
   1,
   () => encodeGetResponse(found),
   () => GetResponse.encode(found).finish(),
 );
-await compare(
+compare(
   'BatchRequest decode, per operation',
   BATCH,
   () => decodeBatchRequest(batchBytes),

@@ -1,9 +1,10 @@
 // The speed of this machine for the basic operations of a durable cluster. `npm run bench` always runs it first.
 import { join } from 'node:path';
 import { createHash } from 'node:crypto';
-import { bestOf } from './lib/cpu.mjs';
+import { median, percentile } from '../test/lib/percentile.mjs';
+import { microsOfRounds } from './lib/cpu.mjs';
 import { emptyTurns, loopbackRoundTrips, openBareLog } from './lib/raw.mjs';
-import { figure, median, percentile } from './lib/report.mjs';
+import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
 await inScratch((folder) => {
@@ -20,7 +21,7 @@ figure(
 );
 figure('raw: empty turn of the event loop, p50', median(await emptyTurns(5_000)) * 1000, 'µs');
 const mebibyte = new Uint8Array(1 << 20);
-const hashed = bestOf(5, 20, () => {
+const hashed = microsOfRounds(5, () => {
   for (let n = 0; n < 20; n += 1) createHash('sha256').update(mebibyte).digest();
 });
-figure('raw: SHA-256 of 1 MiB, CPU (how fast a core is)', hashed, 'µs');
+figure('raw: SHA-256 of 1 MiB, CPU (how fast a core is)', Math.min(...hashed) / 20, 'µs');

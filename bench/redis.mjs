@@ -10,13 +10,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { connect } from '../packages/client/dist/index.js';
 import { mustRun } from '../scripts/lib/run.mjs';
-import { nodeEnvironment } from '../test/lib/cluster.mjs';
-import { SCRIPT } from '../test/lib/node-process.mjs';
+import { nodeEnvironment, SCRIPT } from '../test/lib/node-process.mjs';
 import { measureCalls, shuffledKeys } from './lib/calls.mjs';
 import { loadTable, medians, readCounts, someOf } from './lib/comparison.mjs';
-import { startCluster } from './lib/node-processes.mjs';
+import { checkouts, withNode } from './lib/nodes.mjs';
 import { redisVersion, withRedis } from './lib/redis-server.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
@@ -69,29 +67,25 @@ if (version === undefined) console.log('       skipped: redis-server is not inst
 else await inScratch((folder) => withRedis(folder, (address, pid) => compare(folder, address, pid)));
 
 async function compare(folder, address, pid) {
-  const cluster = await startCluster(folder, 1);
   const redis = new Redis({ ...address, enableAutoPipelining: true });
-  let kv;
   try {
-    const node = await cluster.leader();
-    kv = await connect(`127.0.0.1:${node.port}`);
-    const [ours, theirs] = await measureInTurns([
-      await prepareKvorum(kv, node, join(folder, 'keys.jsonl')),
-      await prepareRedis(redis, { ...address, pid }, join(folder, 'keys.resp')),
-    ]);
+    const [ours, theirs] = await withNode(checkouts()[0], folder, async (node) =>
+      measureInTurns([
+        await prepareKvorum(node, join(folder, 'keys.jsonl')),
+        await prepareRedis(redis, { ...address, pid }, join(folder, 'keys.resp')),
+      ]),
+    );
     console.log(`\nkvorum / Redis ${version}, medians of ${options.rounds} rounds:\n\n${loadTable(ours, theirs)}\n`);
   } finally {
     redis.disconnect();
-    await kv?.close();
-    await cluster.close();
   }
 }
 
 /** `file` gets the source of the imports. */
-async function prepareKvorum(kv, { port, child }, file) {
+async function prepareKvorum({ kv, address, pid }, file) {
   await kv.setMany(FEW.map((key) => [key, VALUE]));
   writeLines(file, (key) => `${JSON.stringify({ key, value: VALUE })}\n`);
-  const env = { ...nodeEnvironment(), KVORUM_ENDPOINTS: `127.0.0.1:${port}` };
+  const env = nodeEnvironment({ KVORUM_ENDPOINTS: address });
   // ioredis decodes every key and value, so this does, too.
   const list = async (prefix) => {
     const values = [];
@@ -99,7 +93,7 @@ async function prepareKvorum(kv, { port, child }, file) {
     return values;
   };
   return {
-    pids: [child.pid],
+    pids: [pid],
     set: (key) => kv.set(key, VALUE),
     get: async (key) => (await kv.get(key))?.text(),
     listFew: () => list('few/'),

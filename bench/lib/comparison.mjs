@@ -2,20 +2,10 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { median } from './report.mjs';
+import { median } from '../../test/lib/percentile.mjs';
 
 /** The columns of a table of loads, by field of `measureCalls`. */
 const COLUMNS = { rate: 'per second', p50: 'median, ms', p99: 'p99, ms', cpu: 'CPU of the servers, µs' };
-
-/** Returns what `read` does. If that fails, prints the cause and the lines of `usage`, and ends the process. */
-export function readOptions(usage, read) {
-  try {
-    return read();
-  } catch (error) {
-    console.error([`${error.message}. This bench takes:`, ...usage].join('\n  '));
-    return process.exit(2);
-  }
-}
 
 /** An option that names another checkout. */
 export const AGAINST = {
@@ -49,7 +39,7 @@ export function readCounts(ranges, others = {}) {
   );
   usage.push(...Object.entries(others).map(([name, other]) => `--${name} ${other.usage}`));
   const options = Object.fromEntries(Object.keys({ ...ranges, ...others }).map((name) => [name, { type: 'string' }]));
-  return readOptions(usage, () => {
+  try {
     const { values } = parseArgs({ options });
     const read = ([name, { usual, least, most }]) => {
       const count = Number(values[name] ?? usual);
@@ -58,7 +48,10 @@ export function readCounts(ranges, others = {}) {
     };
     const rest = Object.entries(others).map(([name, other]) => [name, other.read(values[name])]);
     return Object.fromEntries([...Object.entries(ranges).map(read), ...rest]);
-  });
+  } catch (error) {
+    console.error([`${error.message}. This bench takes:`, ...usage].join('\n  '));
+    return process.exit(2);
+  }
 }
 
 /** The median of each number in the results of several rounds, which are numbers or objects of the same shape. */
@@ -67,19 +60,18 @@ export function medians(rounds) {
   return Object.fromEntries(Object.keys(rounds[0]).map((key) => [key, medians(rounds.map((round) => round[key]))]));
 }
 
-/** Both have a result of `measureCalls` for each load. A cell reads `ours / theirs = ratio`, or only `ours`. */
+/** Both have a result of `measureCalls` for each load. A cell reads `ours / theirs = ratio`. */
 export function loadTable(ours, theirs) {
-  const cells = (load) => Object.keys(COLUMNS).map((field) => quotient(ours[load][field], theirs?.[load][field]));
+  const cells = (load) => Object.keys(COLUMNS).map((field) => quotient(ours[load][field], theirs[load][field]));
   return table(
     ['load', ...Object.values(COLUMNS)],
     Object.keys(ours).map((load) => [load, ...cells(load)]),
   );
 }
 
-export function quotient(ours, theirs, ratioDigits = 2) {
-  if (theirs === undefined) return rounded(ours, 3);
+export function quotient(ours, theirs) {
   if (ours === 0 || theirs === 0) return 'too small to measure';
-  return `${rounded(ours, 3)} / ${rounded(theirs, 3)} = **${rounded(ours / theirs, ratioDigits)}**`;
+  return `${rounded(ours, 3)} / ${rounded(theirs, 3)} = **${rounded(ours / theirs, 2)}**`;
 }
 
 export function table(headings, rows) {

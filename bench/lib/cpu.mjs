@@ -1,50 +1,31 @@
-// Measures CPU time by thread. Targets are for CPU time instead of elapsed time, which also depends on other programs
-// on the machine.
+// Measures CPU time. Targets are for CPU time instead of elapsed time, which also depends on other programs on the
+// machine.
 import { readFileSync } from 'node:fs';
-import process from 'node:process';
 
-/**
- * Cost of `run` in µs: CPU of the main thread (including its garbage collection), CPU of all threads of the process
- * (libuv's pool, V8's helpers, the log writer, LMDB's writer), and elapsed time.
- */
-export async function usedBy(run) {
-  const before = { all: process.cpuUsage(), main: mainThreadMicros(), wall: performance.now() };
-  await run();
-  const all = process.cpuUsage(before.all);
-  return {
-    all: all.user + all.system,
-    main: mainThreadMicros() - before.main,
-    wall: (performance.now() - before.wall) * 1000,
-  };
-}
+const MICROS_PER_CLOCK_TICK = 10_000;
 
-/**
- * The same for synchronous work on the main thread: µs of CPU per call. Returns the best of `rounds`, because caches
- * and the machine are shared.
- */
-export function bestOf(rounds, count, run) {
-  let best = Number.POSITIVE_INFINITY;
-  for (let round = 0; round < rounds; round += 1) {
-    const before = mainThreadMicros();
-    run(round);
-    best = Math.min(best, (mainThreadMicros() - before) / count);
-  }
-  return best;
-}
-
-/**
- * CPU time of the main thread in µs. Node provides it since 23.9. Before that, the Linux scheduler's count is used (ns
- * on a core, first number of schedstat). Otherwise NaN: then the figure counts as short instead of being guessed.
- */
-function mainThreadMicros() {
-  if (process.threadCpuUsage !== undefined) {
-    const { user, system } = process.threadCpuUsage();
+/** The µs of CPU that this thread needs for each of several rounds of synchronous work, with its garbage collection. */
+export function microsOfRounds(rounds, run) {
+  return Array.from({ length: rounds }, () => {
+    const before = process.threadCpuUsage();
+    run();
+    const { user, system } = process.threadCpuUsage(before);
     return user + system;
-  }
-  return mainThreadMicrosOf(process.pid);
+  });
 }
 
-/** The same for any process, on Linux. */
+/** User and system time of all threads of these processes, on Linux. */
+export function cpuMicrosOf(...pids) {
+  let ticks = 0;
+  for (const pid of pids) {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    ticks += Number(fields[11]) + Number(fields[12]);
+  }
+  return ticks * MICROS_PER_CLOCK_TICK;
+}
+
+/** The time on a core of a process's main thread, as Linux's scheduler counts it. NaN where it does not. */
 export function mainThreadMicrosOf(pid) {
   try {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1'), 10) / 1000;

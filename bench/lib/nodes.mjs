@@ -1,5 +1,7 @@
 /** Nodes of kvorum or of etcd, started by their commands with default options, and the same calls for both. */
+import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { mkdtempSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import {
@@ -12,10 +14,13 @@ import {
 import { kvMethods as etcdMethods } from '../../packages/protocol/dist/etcd/kv.js';
 import { kvMethods } from '../../packages/protocol/dist/kvorum/v1/kv.js';
 import { root } from '../../scripts/lib/root.mjs';
-import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
-import { ServerProcess } from './server-process.mjs';
+import { Cluster } from '../../test/lib/cluster.mjs';
+import { addressFlags, loopbackPlaces, peersOf } from '../../test/lib/places.mjs';
+import { ServerProcess } from '../../test/lib/server-process.mjs';
+import { etcdFlags } from '../../test/oracles/etcd/server.mjs';
 
-const HOST = '127.0.0.1';
+const NODES = 3;
+const LEADER_MS = 30_000;
 /** A call that is sent before there is a leader may wait for its whole time limit. */
 const FIRST_CALL = { timeoutMs: 250 };
 const runtime = createRuntime(createRealClock());
@@ -31,17 +36,16 @@ export function checkouts(other) {
 /** The command and the client of the package, as users run them. */
 const kvorum = (name, checkout) => ({
   name,
+  script: join(checkout, 'lib', 'bin.js'),
   client: pathToFileURL(join(checkout, 'lib', 'client.js')).href,
   put: undecoded(kvMethods.set),
   get: undecoded(kvMethods.get),
-  command: ({ id, dataDir, client }, nodes) => [
-    process.execPath,
-    join(checkout, 'lib', 'bin.js'),
-    ...['serve', '--node-id', `${id}`, '--data-dir', dataDir, '--client-address', client],
-    ...['--peers', nodes.map((node) => `${node.id}=${node.peer}`).join(',')],
-  ],
-  async isLeader({ client }) {
-    const { shards } = await (await fetch(`http://${client}/health`)).json();
+  command({ id, dataDir, places }) {
+    const identity = ['--node-id', `${id}`, '--data-dir', dataDir, '--peers', peersOf(places)];
+    return [process.execPath, this.script, 'serve', ...identity, ...addressFlags(places[id - 1], { gossips: false })];
+  },
+  async isLeader(address) {
+    const { shards } = await (await fetch(`http://${address}/health`)).json();
     return shards.some(({ keyspace, role }) => keyspace === 'default' && role === 'leader');
   },
 });
@@ -52,48 +56,50 @@ export function etcd(program) {
     name: `etcd ${version}`,
     put: undecoded(etcdMethods.put),
     get: undecoded(etcdMethods.range),
-    command: ({ id, dataDir, client, peer }, nodes) => [
-      program,
-      ...[`--name=${id}`, `--data-dir=${dataDir}`],
-      ...['listen-client-urls', 'advertise-client-urls'].map((flag) => `--${flag}=http://${client}`),
-      ...['listen-peer-urls', 'initial-advertise-peer-urls'].map((flag) => `--${flag}=http://${peer}`),
-      `--initial-cluster=${nodes.map((node) => `${node.id}=http://${node.peer}`).join(',')}`,
-      // The default of 2 GiB is too little for the largest runs.
-      `--quota-backend-bytes=${8 * 2 ** 30}`,
-    ],
-    async isLeader({ client }) {
-      const answer = await fetch(`http://${client}/v3/maintenance/status`, { method: 'POST', body: '{}' });
+    // The default quota of 2 GiB is too little for the largest runs.
+    command: (node) => [program, ...etcdFlags(node), `--quota-backend-bytes=${8 * 2 ** 30}`],
+    async isLeader(address) {
+      const answer = await fetch(`http://${address}/v3/maintenance/status`, { method: 'POST', body: '{}' });
       const { header, leader } = await answer.json();
       return leader === header.member_id;
     },
   };
 }
 
+/** Runs `work({ kv, address, pid })` with one node and a client of one of `checkouts()`. */
+export async function withNode({ script, client }, folder, work) {
+  const cluster = new Cluster({ root: mkdtempSync(join(folder, 'node-')), onEnded: assert.fail });
+  // `--profile` passes on its flags.
+  const command = [process.execPath, ...process.execArgv, script];
+  const [node] = await cluster.addStatic({ size: 1, optionsOf: () => ({ command }) });
+  try {
+    await node.start();
+    assert.ok(await cluster.leader(LEADER_MS), 'the node leads');
+    await using kv = await (await import(client)).connect(node.address);
+    return await work({ kv, address: node.address, pid: node.pid });
+  } finally {
+    // A killed node would write no profile.
+    await node.stop();
+    await cluster.close();
+  }
+}
+
+/** Three nodes of one of `checkouts()`, or of `etcd(program)`. Both kinds are started and awaited in the same way. */
 export class Nodes {
   #kind;
-  #setup;
-  nodes;
+  #folder;
+  #places;
   servers = [];
 
-  /**
-   * @param kind one of `checkouts()`, or `etcd(program)`
-   * @param setup the number of nodes, words before and after their command, and the TLS options of clients
-   */
-  static async create(kind, folder, { size = 1, launcher = [], flags = [], tls }) {
-    const ports = await freePorts(2 * size);
-    const nodeOf = (id) => {
-      const [port, peerPort] = ports.splice(0, 2);
-      return { id, port, client: `${HOST}:${port}`, peer: `${HOST}:${peerPort}`, dataDir: join(folder, `${id}`) };
-    };
-    const nodes = Array.from({ length: size }, (_, at) => nodeOf(at + 1));
-    return new Nodes(kind, nodes, { launcher, flags, tls });
+  static async create(kind, folder) {
+    return new Nodes(kind, folder, await loopbackPlaces(NODES));
   }
 
-  constructor(kind, nodes, setup) {
+  constructor(kind, folder, places) {
     this.#kind = kind;
-    this.#setup = setup;
-    this.nodes = nodes;
-    this.addresses = nodes.map(({ client }) => client);
+    this.#folder = folder;
+    this.#places = places;
+    this.addresses = places.map(({ host, ports }) => `${host}:${ports.client}`);
   }
 
   get pids() {
@@ -102,11 +108,10 @@ export class Nodes {
 
   /** Starts all nodes, and resolves with the first answer of any of them to this call. */
   async start(method, request) {
-    const { launcher, flags, tls } = this.#setup;
-    this.servers = this.nodes.map(
-      (node) => new ServerProcess([...launcher, ...this.#kind.command(node, this.nodes), ...flags]),
-    );
-    const clients = this.nodes.map((node) => connect(node, tls));
+    const places = this.#places;
+    const commandOf = (id) => this.#kind.command({ id, dataDir: join(this.#folder, `${id}`), places });
+    this.servers = places.map((_, at) => new ServerProcess(commandOf(at + 1)));
+    const clients = places.map(connect);
     let isOver = false;
     const ask = (client, at) => this.servers[at].until(() => isOver || client.unary(method, request, FIRST_CALL));
     try {
@@ -120,12 +125,12 @@ export class Nodes {
   /** Runs `work(clients, pid)` with this many connections to the leader. */
   async onLeader(connections, work) {
     const leader = await this.servers[0].until(async () => {
-      for (const node of this.nodes) if (this.nodes.length === 1 || (await this.#kind.isLeader(node))) return node;
+      for (const [at, address] of this.addresses.entries()) if (await this.#kind.isLeader(address)) return at;
       throw new Error('there is no leader');
     });
-    const clients = Array.from({ length: connections }, () => connect(leader, this.#setup.tls));
+    const clients = Array.from({ length: connections }, () => connect(this.#places[leader]));
     try {
-      return await work(clients, this.pids[leader.id - 1]);
+      return await work(clients, this.pids[leader]);
     } finally {
       await Promise.all(clients.map((client) => client.destroy()));
     }
@@ -137,10 +142,8 @@ export class Nodes {
   }
 }
 
-function connect({ port }, tls) {
-  // Under load, a node of 0.2.0 takes seconds to accept a connection.
-  return new GrpcClient(
-    { runtime, connector: socketConnector({ host: HOST, port, tls }) },
-    { connectTimeoutMs: 10_000 },
-  );
+function connect({ host, ports }) {
+  const connector = socketConnector({ host, port: ports.client });
+  // Under load, a node can take seconds to accept a connection.
+  return new GrpcClient({ runtime, connector }, { connectTimeoutMs: 10_000 });
 }

@@ -1,4 +1,4 @@
-/** A worker process of kvorum or BullMQ whose jobs do nothing. It answers each message of `queues.mjs`. */
+/** A worker process of kvorum or BullMQ whose jobs do nothing. It answers each message of `../queue.mjs`. */
 const { system, address, client } = JSON.parse(process.argv[2]);
 const start = await (system === 'BullMQ' ? bullWorkers() : kvorumWorkers());
 let runs = 0;

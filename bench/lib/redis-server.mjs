@@ -1,9 +1,7 @@
 /** A `redis-server` that syncs every write before it answers, as a node does. */
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
-import { ServerProcess } from './server-process.mjs';
+import { ServerProcess } from '../../test/lib/server-process.mjs';
 
 const DURABLE = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
 
@@ -13,16 +11,12 @@ export function redisVersion() {
 }
 
 /** Runs `work({ host, port }, pid)` while the server runs, with its data in `folder`. */
-export async function withRedis(folder, work, launcher = []) {
+export async function withRedis(folder, work) {
   const address = { host: '127.0.0.1', port: (await freePorts(1))[0] };
   const args = ['--bind', address.host, '--port', `${address.port}`, '--dir', folder, ...DURABLE];
-  const server = new ServerProcess([...launcher, 'redis-server', ...args]);
+  const server = new ServerProcess(['redis-server', ...args]);
   try {
-    await server.until(async () => {
-      const socket = connect(address);
-      await once(socket, 'connect');
-      socket.destroy();
-    });
+    await server.untilPrinted(/ready to accept connections/i);
     return await work(address, server.pid);
   } finally {
     await server.kill();

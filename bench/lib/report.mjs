@@ -11,16 +11,6 @@ export function figure(name, measured, unit, target) {
   console.log(`${mark.padEnd(5)}  ${name.padEnd(72)}  ${value.padEnd(22)}  ${describe(target, unit)}`.trimEnd());
 }
 
-/** The quantile `share` (0 to 1) of the samples. */
-export function percentile(samples, share) {
-  const sorted = Float64Array.from(samples).sort();
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;
-}
-
-export function median(samples) {
-  return percentile(samples, 0.5);
-}
-
 function isMet(measured, { most = Number.POSITIVE_INFINITY, least = Number.NEGATIVE_INFINITY }) {
   return measured <= most && measured >= least;
 }

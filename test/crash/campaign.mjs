@@ -1,10 +1,9 @@
 /** Rounds of load, an incident, recovery and checks on one cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startCluster } from '../lib/cluster.mjs';
-import { HttpClient } from '../lib/http-client.mjs';
 import { until } from '../lib/until.mjs';
 import { nodesWith } from './lib/bugs.mjs';
 import { runIncident } from './lib/incidents.mjs';
+import { startCluster, wearOf } from './lib/nodes.mjs';
 import { verify } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
 import { StoreClient } from './workload/store-client.mjs';
@@ -22,11 +21,10 @@ const RECOVERED_WRITES = 100;
  */
 export async function runCampaign({ plan, chance, testSwitch, keepsData, onRound, onStarted }) {
   const ledger = new Ledger();
-  const http = new HttpClient();
   const onEnded = (text) => ledger.report('ended', text);
-  const cluster = await startCluster({ http, onEnded, ...nodesWith(testSwitch) });
-  const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
-  const client = new StoreClient({ http, ledger, ports: () => cluster.ports });
+  const cluster = await startCluster({ onEnded, ...nodesWith(testSwitch) });
+  const stopCleanup = onStarted(() => cluster.close());
+  const client = new StoreClient({ http: cluster.http, ledger, ports: () => cluster.ports });
   const campaign = { cluster, client, ledger, chance, models: [], kills: new Map(), hash: undefined, wear: undefined };
   try {
     if ((await cluster.leader(FORM_MS)) === undefined)
@@ -37,10 +35,9 @@ export async function runCampaign({ plan, chance, testSwitch, keepsData, onRound
       onRound(await runRound(campaign, { number: ++number, kind }));
     }
     // A node that repairs itself may have no log.
-    if (ledger.isClean) campaign.wear = cluster.wear();
+    if (ledger.isClean) campaign.wear = wearOf(cluster);
   } finally {
-    await cluster.close({ keepData: keepsData && !ledger.isClean });
-    http.close();
+    await cluster.close({ keepsData: keepsData && !ledger.isClean });
     stopCleanup();
   }
   return {

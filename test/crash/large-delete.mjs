@@ -1,8 +1,7 @@
 /** One range delete of many keys, during which each of three nodes is killed in another step, and started again. */
 import { GATHER_SLICE_ROWS } from '../../packages/server/dist/storage/gathered-batch.js';
-import { nodeEnvironment, startCluster } from '../lib/cluster.mjs';
-import { HttpClient } from '../lib/http-client.mjs';
 import { requireSoon } from '../lib/until.mjs';
+import { startCluster } from './lib/nodes.mjs';
 import { requireEqualReplicas, requireSameNodes } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
 
@@ -18,35 +17,32 @@ const NODE_OPTIONS = `--import=${new URL('lib/kill-in-delete.mjs', import.meta.u
 /** Resolves with the ledger of problems, and the folder of the nodes' data and logs, which is kept if there are any. */
 export async function killInLargeDelete({ chance, onStarted }) {
   const ledger = new Ledger();
-  const http = new HttpClient();
   const steps = chance.shuffled(STEPS);
   const killed = [];
   const cluster = await startCluster({
-    http,
     command: UNBUNDLED_COMMAND,
     // With the usual retention, no node gets the delete in a snapshot.
     logFlags: ['--wal-segment-bytes', '1MiB'],
     variablesOf: (id) => ({ NODE_OPTIONS, KILL_WHILE: steps[id - 1] }),
     onEnded: (text) => (text.includes('signal SIGKILL') ? killed.push(text) : ledger.report('ended', text)),
   });
-  const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
+  const stopCleanup = onStarted(() => cluster.close());
   try {
-    for (const node of cluster.nodes) node.change({ env: nodeEnvironment(), command: undefined });
-    await deleteAndVerify({ cluster, http, ledger, killed });
+    for (const node of cluster.nodes) node.change({ env: undefined, command: undefined });
+    await deleteAndVerify({ cluster, ledger, killed });
   } catch (error) {
     ledger.report('stuck', error.message);
   } finally {
-    await cluster.close({ keepData: !ledger.isClean });
-    http.close();
+    await cluster.close({ keepsData: !ledger.isClean });
     stopCleanup();
   }
   return { ledger, folder: cluster.root };
 }
 
-async function deleteAndVerify({ cluster, http, ledger, killed }) {
+async function deleteAndVerify({ cluster, ledger, killed }) {
   const send = async (id, call, request) => {
     const body = Buffer.from(JSON.stringify(request));
-    const answer = await http.send(cluster.ports.get(id), { method: 'POST', path: `/v3/kv/${call}`, body });
+    const answer = await cluster.http.send(cluster.ports.get(id), { method: 'POST', path: `/v3/kv/${call}`, body });
     return answer.status === 200 ? JSON.parse(answer.body.toString()) : undefined;
   };
   const ask = (id, call, request) => requireSoon(() => send(id, call, request), `${call} on node ${id}`, WAIT);

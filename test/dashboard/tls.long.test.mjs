@@ -20,17 +20,10 @@ useBrowser(
     const tls = await useTls(lab);
     const passwordFile = join(lab.root, 'password');
     writeFileSync(passwordFile, PASSWORD, { mode: 0o600 });
-    const places = await lab.places(3);
-    const peers = places.map(({ host, ports: { peer } }, at) => `${at + 1}=${host}:${peer}`).join();
-    const flags = [...tls.flags.toSpliced(tls.flags.indexOf('--gossip-keys-file'), 2), '--peers', peers];
-    for (const [at, place] of places.entries())
-      lab.addNode({
-        id: at + 1,
-        place,
-        flags: [...flags, '--node-id', `${at + 1}`, '--root-password-file', passwordFile],
-      });
+    const flags = tls.flags.toSpliced(tls.flags.indexOf('--gossip-keys-file'), 2);
+    await lab.cluster.addStatic({ flags: [...flags, '--root-password-file', passwordFile] });
     assert.ok(await lab.cluster.startMissing(), 'the nodes start');
-    [ca, ports] = [tls.ca, places.map((place) => place.ports.client)];
+    [ca, ports] = [tls.ca, [...lab.cluster.ports.values()]];
   },
   () => lab?.close({ keepsData: false }),
 );

@@ -1,7 +1,7 @@
 // The Keys page with odd names, large values and many keys.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { scrollKeys } from '../../bench/lib/scroll-keys.mjs';
+import { scrollKeys } from './scroll-keys.mjs';
 import { node, open, press, skip, useNode } from './browser.mjs';
 
 const TASK_MS_MAX = 100;

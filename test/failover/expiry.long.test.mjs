@@ -7,8 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kvorum/client';
-import { startCluster } from '../lib/cluster.mjs';
-import { HttpClient } from '../lib/http-client.mjs';
+import { startCluster } from '../crash/lib/nodes.mjs';
 import { until } from '../lib/until.mjs';
 
 const ttlMs = Number(process.env.KVORUM_TEST_TTL_MS ?? 12_000);
@@ -18,16 +17,13 @@ const slackMs = 2_000;
 const waitMs = 20_000;
 
 test('a key ends after its TTL plus a failover at most, although the cluster was idle and its leader is killed', async (t) => {
-  const http = new HttpClient();
   const ended = [];
-  const cluster = await startCluster({ http, onEnded: (text) => ended.push(text) });
-  t.after(async () => {
-    await cluster.close({ keepData: false });
-    http.close();
-  });
+  const cluster = await startCluster({ onEnded: (text) => ended.push(text) });
+  t.after(() => cluster.close());
+  const { http } = cluster;
   const leader = await cluster.leader(waitMs);
   assert.ok(leader !== undefined, 'a leader');
-  const client = await connect([...cluster.ports.values()].map((port) => `127.0.0.1:${port}`));
+  const client = await connect(cluster.addresses);
   t.after(() => client.close());
   const watch = client.watch({ key: 'session' });
   await watch.started();

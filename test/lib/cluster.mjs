@@ -1,72 +1,101 @@
-/** Real nodes with their data in one temporary directory; `startCluster` starts three on loopback. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/**
+ * Nodes as real processes, with their logs in one folder. Rigs plan, start, await and kill their nodes through this.
+ * `node-process.mjs` runs each process.
+ */
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { logEvents } from '../../packages/server/dist/shard/log-events.js';
-import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
+import { addressFlags, loopbackPlaces, peersOf } from './places.mjs';
+import { HttpClient } from './http-client.mjs';
 import { NodeProcess } from './node-process.mjs';
 import { until } from './until.mjs';
 
-const IDS = [1, 2, 3];
-
-// Small segments and a short retention, so that a run has many segment changes, and sends snapshots to nodes that were
-// away.
-const SMALL_LOG = [
-  '--wal-segment-bytes',
-  '256KiB',
-  '--log-retain-bytes',
-  '128KiB',
-  '--log-retain-bytes-node',
-  '256KiB',
-];
-const SERVE_FLAGS = [
-  ...['--request-timeout-ms', '3000', '--disk-reserve-bytes', '0'],
-  ...['--log-format', 'json', '--log-level', 'info'],
-];
-
-/**
- * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves. `variablesOf(id)` adds to a node's
- * environment, and `logFlags` replace the small sizes of the log. `command` replaces the usual one.
- */
-export async function startCluster({ http, onEnded, variablesOf, logFlags = SMALL_LOG, command }) {
-  const root = mkdtempSync(join(tmpdir(), 'kvorum-crash-'));
-  const ports = await freePorts(IDS.length);
-  const peers = IDS.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
-  const nodes = IDS.map((id) => {
-    const dataDir = join(root, `node-${id}`);
-    mkdirSync(dataDir, { mode: 0o700 });
-    const identity = ['--node-id', String(id), '--data-dir', dataDir, '--peers', peers];
-    const args = [...identity, '--client-address', '127.0.0.1:0', ...logFlags, ...SERVE_FLAGS];
-    const env = { ...nodeEnvironment(), ...variablesOf?.(id) };
-    return new NodeProcess({ id, args, env, command, logPath: join(root, `node-${id}.log`), onEnded });
-  });
-  const cluster = new Cluster({ http, root, nodes });
-  await cluster.startMissing();
-  return cluster;
-}
-
-/** This process's environment without variables that would configure a node. */
-export function nodeEnvironment() {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KVORUM_')));
-}
+/** With small segments and a short retention, segments change often, and a node that was away may need a snapshot. */
+export const SHORT_LOG = '--wal-segment-bytes 256KiB --log-retain-bytes 128KiB --log-retain-bytes-node 256KiB'.split(
+  ' ',
+);
 
 export class Cluster {
-  #http;
-  #nodes;
+  http = new HttpClient();
+  nodes = [];
+  #dataRoot;
+  #onEnded;
+  /** The `place` and `flags` of each node. */
+  #plans = new Map();
 
-  /** `root`: the folder with the data and logs of all nodes. */
-  constructor({ http, root, nodes }) {
-    this.#http = http;
-    this.#nodes = nodes;
+  /**
+   * `root` is a folder for the logs, and for the data unless there is a `dataRoot`. `close` deletes both.
+   * `onEnded(text)` is called for nodes that end by themselves.
+   */
+  constructor({ root, dataRoot = root, onEnded }) {
     this.root = root;
+    this.#dataRoot = dataRoot;
+    this.#onEnded = onEnded;
+  }
+
+  /**
+   * Adds a node that is not started yet. `flags` are those of `serve`, except data directory and addresses. The other
+   * options are those of `NodeProcess`.
+   */
+  add({ id, place, flags, ...options }) {
+    this.#plans.set(id, { place, flags });
+    const logPath = this.#logPath(id);
+    this.nodes.push(new NodeProcess({ id, ...this.#wordsOf(id), logPath, onEnded: this.#onEnded, ...options }));
+    return this.nodes.at(-1);
+  }
+
+  /** Adds nodes on loopback that know each other from the start. `optionsOf(id)` gives more options of `add`. */
+  async addStatic({ size = 3, flags = [], optionsOf } = {}) {
+    const places = await loopbackPlaces(size);
+    return places.map((place, at) => {
+      const id = at + 1;
+      const identity = ['--node-id', String(id), '--peers', peersOf(places)];
+      return this.add({ id, place, flags: [...identity, ...flags], ...optionsOf?.(id) });
+    });
+  }
+
+  /** The `place` and `flags` of a node's next start. */
+  plan(id) {
+    return this.#plans.get(id);
+  }
+
+  replan(id, changes) {
+    this.#plans.set(id, { ...this.plan(id), ...changes });
+    this.node(id).change(this.#wordsOf(id));
+  }
+
+  #wordsOf(id) {
+    const { place, flags } = this.plan(id);
+    const addresses = addressFlags(place, { gossips: flags.includes('--join') || flags.includes('--bootstrap') });
+    return {
+      prefix: place.prefix,
+      args: [...flags, ...addresses, '--data-dir', this.dataDir(id), '--log-format', 'json'],
+    };
+  }
+
+  node(id) {
+    return this.nodes.find((node) => node.id === id);
+  }
+
+  dataDir(id) {
+    return join(this.#dataRoot, `node-${id}`);
+  }
+
+  /** The complete lines that this node has logged in all its runs. */
+  logLines(id) {
+    return readFileSync(this.#logPath(id), 'utf8').split('\n').slice(0, -1);
+  }
+
+  #logPath(id) {
+    return join(this.root, `node-${id}.log`);
   }
 
   get ids() {
-    return this.#nodes.map(({ id }) => id);
+    return this.nodes.map(({ id }) => id);
   }
 
-  get nodes() {
-    return this.#nodes;
+  /** The client addresses of the listening nodes. */
+  get addresses() {
+    return this.#listening.map(({ address }) => address);
   }
 
   /** Client ports of the listening nodes, by node id. */
@@ -75,12 +104,12 @@ export class Cluster {
   }
 
   get #listening() {
-    return this.#nodes.filter(({ address }) => address !== undefined);
+    return this.nodes.filter(({ address }) => address !== undefined);
   }
 
-  /** Ends these processes with SIGKILL, all at the same moment. */
-  kill(ids) {
-    return Promise.all(this.#nodes.filter(({ id }) => ids.includes(id)).map((node) => node.kill()));
+  /** Ends all processes or only these with SIGKILL, at the same moment. */
+  kill(ids = this.ids) {
+    return Promise.all(this.nodes.filter(({ id }) => ids.includes(id)).map((node) => node.kill()));
   }
 
   /**
@@ -88,7 +117,7 @@ export class Cluster {
    * instead.
    */
   async startMissing(ids = this.ids) {
-    const missing = this.#nodes.filter(({ id, isRunning }) => ids.includes(id) && !isRunning);
+    const missing = this.nodes.filter(({ id, isRunning }) => ids.includes(id) && !isRunning);
     return (await Promise.all(missing.map((node) => node.start()))).every((isUp) => isUp);
   }
 
@@ -96,7 +125,7 @@ export class Cluster {
   async statuses() {
     const found = await Promise.all(
       this.#listening.map(async ({ id, address }) => {
-        const answer = await this.#http.send(address, { method: 'GET', path: '/health' });
+        const answer = await this.http.send(address, { method: 'GET', path: '/health' });
         return answer.kind === 'answer' ? [id, JSON.parse(answer.body.toString())] : undefined;
       }),
     );
@@ -111,24 +140,12 @@ export class Cluster {
     });
   }
 
-  /** Log segments that were deleted and snapshots that were installed, over all nodes. */
-  wear() {
-    const snapshots = this.#nodes.map(
-      ({ id }) =>
-        readFileSync(join(this.root, `node-${id}.log`), 'utf8').split(`"event":"${logEvents.snapshotInstalled}"`)
-          .length - 1,
-    );
-    const freed = this.#nodes.map(
-      ({ id }) => Number.parseInt(readdirSync(join(this.root, `node-${id}`, 'wal')).sort()[0], 10) - 1,
-    );
-    const sum = (counts) => counts.reduce((total, count) => total + count, 0);
-    return { segmentsFreed: sum(freed), snapshotsInstalled: sum(snapshots) };
-  }
-
-  /** Ends all processes, and deletes the data unless it may be needed. */
-  async close({ keepData }) {
-    await this.kill(this.ids);
-    if (!keepData) rmSync(this.root, { recursive: true, force: true });
+  /** Ends all processes and deletes their data. `keepsData` leaves `root`, for a look at what went wrong. */
+  async close({ keepsData = false } = {}) {
+    await this.kill();
+    this.http.close();
+    if (this.#dataRoot !== this.root) rmSync(this.#dataRoot, { recursive: true, force: true });
+    if (!keepsData) rmSync(this.root, { recursive: true, force: true });
   }
 }
 

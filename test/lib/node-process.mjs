@@ -12,6 +12,12 @@ const LOG_TAIL_LINES = 6;
 /** Longer than a node waits for active requests. */
 const STOP_MS = 15_000;
 
+/** This process's environment without variables that would configure a node, and with these `variables`. */
+export function nodeEnvironment(variables) {
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('KVORUM_'));
+  return { ...Object.fromEntries(inherited), ...variables };
+}
+
 export class NodeProcess {
   #options;
   #child;
@@ -56,7 +62,7 @@ export class NodeProcess {
 
   /** Starts the process; resolves with true when it listens, or with false when it has ended. */
   start() {
-    const { args, env, logPath, command = COMMAND, prefix = [] } = this.#options;
+    const { args, logPath, env = nodeEnvironment(), command = COMMAND, prefix = [] } = this.#options;
     const log = openSync(logPath, 'a');
     // The channel ends the node when this process ends, for whatever reason.
     const [program, ...rest] = [...prefix, ...command, 'serve', ...args, '--supervised'];

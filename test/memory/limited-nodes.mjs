@@ -1,13 +1,11 @@
 /** Real nodes on loopback whose memory is limited by a cgroup or `ulimit -d`, and watched through /proc. Linux only. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { kvorum } from '../cluster/lib/commands.mjs';
-import { nodeEnvironment } from '../lib/cluster.mjs';
-import { HttpClient } from '../lib/http-client.mjs';
-import { NodeProcess } from '../lib/node-process.mjs';
+import { Cluster } from '../lib/cluster.mjs';
+import { nodeEnvironment } from '../lib/node-process.mjs';
 import { until } from '../lib/until.mjs';
 
 export const ROOT = { user: 'root', password: 'root-password' };
@@ -16,47 +14,36 @@ export const ROOT = { user: 'root', password: 'root-password' };
 const UNTOUCHED_MIB = 128;
 const SAMPLE_MS = 50;
 
-export class LimitedNodes {
+export class LimitedNodes extends Cluster {
   /** Of the nodes that ended by themselves. */
   deaths = [];
-  nodes = [];
   /** Resident MiB of any node. `own` leaves out cached files, which the system takes back at a container's limit. */
   peak = { own: 0, all: 0 };
-  http = new HttpClient();
   #cgroups = [];
-  #folder = mkdtempSync(join(tmpdir(), 'kvorum-memory-'));
   #sampler = setInterval(() => this.#sample(), SAMPLE_MS);
 
-  get addresses() {
-    return this.nodes.map(({ address }) => address);
+  constructor() {
+    super({ root: mkdtempSync(join(tmpdir(), 'kvorum-memory-')), onEnded: (text) => this.deaths.push(text) });
   }
 
-  async create(count, mebibytes, flags = []) {
-    writeFileSync(join(this.#folder, 'password'), ROOT.password, { mode: 0o600 });
-    const ports = await freePorts(2 * count);
-    const peers = ports.slice(count).map((port, at) => `${at + 1}=127.0.0.1:${port}`);
-    this.nodes = peers.map((_, at) => {
-      const id = at + 1;
-      const args = [
-        ...['--node-id', String(id), '--data-dir', join(this.#folder, `node-${id}`), '--peers', peers.join()],
-        ...['--client-address', `127.0.0.1:${ports[at]}`, '--root-password-file', join(this.#folder, 'password')],
-        // The nodes share their cores with the load.
-        ...['--memory-bytes', `${mebibytes}MiB`, '--election-timeout-ms', '3000'],
-        ...flags,
-      ];
+  async create(size, mebibytes, moreFlags = []) {
+    const passwordFile = join(this.root, 'password');
+    writeFileSync(passwordFile, ROOT.password, { mode: 0o600 });
+    // The nodes share their cores with the load.
+    const limits = ['--memory-bytes', `${mebibytes}MiB`, '--election-timeout-ms', '3000'];
+    const optionsOf = (id) => ({
       // In a container, Node.js takes half of the limit for its heap.
-      const env = { ...nodeEnvironment(), NODE_OPTIONS: `--max-old-space-size=${mebibytes >> 1}` };
-      const prefix = ['sh', '-c', `ulimit -c 0 && ${this.#limit(id, mebibytes)} && exec "$@"`, 'sh'];
-      const logPath = join(this.#folder, `node-${id}.log`);
-      return new NodeProcess({ id, args, env, prefix, logPath, onEnded: (text) => this.deaths.push(text) });
+      env: nodeEnvironment({ NODE_OPTIONS: `--max-old-space-size=${mebibytes >> 1}` }),
+      prefix: ['sh', '-c', `ulimit -c 0 && ${this.#limit(id, mebibytes)} && exec "$@"`, 'sh'],
     });
+    await this.addStatic({ size, flags: ['--root-password-file', passwordFile, ...limits, ...moreFlags], optionsOf });
     await this.restart();
   }
 
   /** Kills all nodes, and waits until they are ready again. */
   async restart() {
-    await Promise.all(this.nodes.map((node) => node.kill()));
-    await Promise.all(this.nodes.map((node) => node.start()));
+    await this.kill();
+    await this.startMissing();
     assert.deepEqual(this.deaths, []);
     for (const address of this.addresses) {
       const isReady = async () =>
@@ -81,16 +68,14 @@ export class LimitedNodes {
 
   /** A command of root. */
   type(words) {
-    const flags = ['--user', ROOT.user, '--password-file', join(this.#folder, 'password'), '--timeout', '30s'];
+    const flags = ['--user', ROOT.user, '--password-file', join(this.root, 'password'), '--timeout', '30s'];
     return kvorum([...words, ...flags], { endpoint: this.addresses.join() });
   }
 
   async close() {
     clearInterval(this.#sampler);
-    this.http.close();
-    await Promise.all(this.nodes.map((node) => node.kill()));
+    await super.close();
     for (const cgroup of this.#cgroups.splice(0)) rmdirSync(cgroup);
-    rmSync(this.#folder, { recursive: true, force: true });
   }
 
   /** The shell command that limits a node: a cgroup (version 1) below our own, if we may make one. */

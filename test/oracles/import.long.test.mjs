@@ -1,17 +1,17 @@
 // `kvorum import` copies from a real etcd and a real Redis.
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from '../../packages/cli/dist/testing/run.js';
+import { ServerProcess } from '../lib/server-process.mjs';
 import { prepareEtcd, startEtcd } from './etcd/server.mjs';
 
 const PASSWORD = 's3c/ret@';
@@ -191,17 +191,8 @@ test('Redis: an almost full one keeps its keys, and notes say why keys may be mi
   assert.match((await read(`127.0.0.1:${port}`)).notes.join(), /replica, so it may lack the latest writes/);
 });
 
-async function startRedis(t, cwd, flags) {
-  const redis = spawn('redis-server', flags, { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(redis, 'exit');
-  t.after(async () => {
-    redis.kill('SIGKILL');
-    await exited;
-  });
-  const lines = [];
-  for await (const line of createInterface(redis.stdout)) {
-    if (/ready to accept connections/i.test(line)) return;
-    lines.push(line);
-  }
-  assert.fail(lines.join('\n'));
+function startRedis(t, cwd, flags) {
+  const redis = new ServerProcess(['redis-server', ...flags], { cwd });
+  t.after(() => redis.kill());
+  return redis.untilPrinted(/ready to accept connections/i);
 }

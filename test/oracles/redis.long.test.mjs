@@ -1,15 +1,14 @@
 // Compares the slots of keys with those of Redis Cluster.
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { slotOf } from '@kvorum/protocol';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import fc from 'fast-check';
+import { ServerProcess } from '../lib/server-process.mjs';
 
 const isMissing = ['redis-server', 'redis-cli'].some((name) => spawnSync(name, ['--version']).status !== 0);
 
@@ -35,17 +34,11 @@ async function startRedis(t) {
   // In cluster mode Redis also listens on a port for other nodes.
   const ports = ['--port', '0', '--bind', '127.0.0.1', '--cluster-port', String(await freePorts(1))];
   const flags = [...ports, '--cluster-enabled', 'yes', '--unixsocket', socket, '--save', ''];
-  const redis = spawn('redis-server', flags, { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(redis, 'exit');
+  const redis = new ServerProcess(['redis-server', ...flags], { cwd: folder });
   t.after(async () => {
-    redis.kill('SIGKILL');
-    await exited;
+    await redis.kill();
     rmSync(folder, { recursive: true });
   });
-  const lines = [];
-  for await (const line of createInterface(redis.stdout)) {
-    if (/ready to accept connections/i.test(line)) return socket;
-    lines.push(line);
-  }
-  assert.fail(lines.join('\n'));
+  await redis.untilPrinted(/ready to accept connections/i);
+  return socket;
 }

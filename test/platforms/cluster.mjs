@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@kvorum/client';
-import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { mustRun } from '../../scripts/lib/run.mjs';
-import { NodeProcess } from '../lib/node-process.mjs';
+import { Cluster } from '../lib/cluster.mjs';
+import { loopbackPlaces } from '../lib/places.mjs';
 
 const KEYS_PER_ROUND = 100;
 /** An emulated node is many times slower. */
@@ -17,15 +17,10 @@ export async function runCluster(platform, node, folder) {
   const script = join(folder, 'node_modules/kvorum/lib/bin.js');
   const kvorum = (...args) => mustRun(node, [script, ...args], { cwd: folder, timeout: 5 * PATIENCE_MS });
   const ended = [];
-  const create = (id, args) =>
-    new NodeProcess({
-      ...{ id, command: [node, script], logPath: join(folder, `${id}.log`), onEnded: (text) => ended.push(text) },
-      args: ['--data-dir', join(folder, id), '--client-address', '127.0.0.1:0', ...SLOW, ...args],
-    });
+  const cluster = new Cluster({ root: folder, onEnded: (text) => ended.push(text) });
+  const command = [node, script];
+  const nodes = await cluster.addStatic({ flags: SLOW, optionsOf: () => ({ command }) });
   const start = (some) => Promise.all(some.map(async (one) => assert.ok(await one.start(), ended.join('\n'))));
-  const peers = (await freePorts(3)).map((port, at) => `${at + 1}=127.0.0.1:${port}`).join();
-  const nodes = ['1', '2', '3'].map((id) => create(id, ['--node-id', id, '--peers', peers]));
-  const restored = create('restored', ['--peer-address', '127.0.0.1:0']);
   const written = new Map();
   try {
     await start(nodes);
@@ -35,13 +30,15 @@ export async function runCluster(platform, node, folder) {
     await leader.kill();
     await writeAndVerify(nodes, written);
 
-    await Promise.all(nodes.map((one) => one.kill()));
+    await cluster.kill();
     await start(nodes);
     await writeAndVerify(nodes, written);
     await kvorum('backup', 'backup', '--endpoints', leader.address, '--timeout', `${PATIENCE_MS}ms`);
     assert.deepEqual(await Promise.all(nodes.map((one) => one.stop())), [0, 0, 0]);
 
-    await kvorum('restore', 'backup', '--data-dir', restored.id);
+    const [place] = await loopbackPlaces(1);
+    const restored = cluster.add({ id: 'restored', place, flags: SLOW, command });
+    await kvorum('restore', 'backup', '--data-dir', cluster.dataDir(restored.id));
     // The second start shows that the directory can move to this machine's platform.
     for (const change of [{}, { command: undefined }]) {
       restored.change(change);
@@ -51,7 +48,7 @@ export async function runCluster(platform, node, folder) {
     }
     assert.deepEqual(ended, []);
   } finally {
-    await Promise.all([...nodes, restored].map((one) => one.kill()));
+    await cluster.close({ keepsData: true });
   }
   const version = (await mustRun(node, ['--version'])).trim();
   return `${platform}, Node.js ${version}: no write is lost after kill -9 of the leader and of all nodes, and a restore`;

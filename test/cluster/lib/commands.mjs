@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { hasOnlySlowDisks } from '../../../packages/cli/dist/testing/slow-disks.js';
 import { run } from '../../../scripts/lib/run.mjs';
-import { nodeEnvironment } from '../../lib/cluster.mjs';
-import { COMMAND } from '../../lib/node-process.mjs';
+import { nodeEnvironment, COMMAND } from '../../lib/node-process.mjs';
 
 /**
  * Resolves with the output; fails if the exit code is not `code`, unless `health` warns only of slow disks.
  * `endpoint`: the node for commands that name none.
  */
 export async function kvorum(words, { command = COMMAND, endpoint, code = 0 } = {}) {
-  const env = { ...nodeEnvironment(), ...(endpoint === undefined ? {} : { KVORUM_ENDPOINTS: endpoint }) };
+  const env = nodeEnvironment({ KVORUM_ENDPOINTS: endpoint });
   const line = [...command, ...words];
   const result = await run(line[0], line.slice(1), { env });
   const expected = hasOnlySlowDisks(result.output) ? 1 : code;

@@ -3,23 +3,20 @@
  * Everything ends with the scenario.
  */
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, rmSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { connect } from '@kvorum/client';
-import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { startNode } from '../../../packages/server/dist/embedded/index.js';
 import { mustRun } from '../../../scripts/lib/run.mjs';
 import { requireEqualReplicas } from '../../crash/verify.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
 import { Problems } from '../../failover/problems.mjs';
 import { checkCounters } from '../../failover/verify.mjs';
-import { Cluster, nodeEnvironment } from '../../lib/cluster.mjs';
-import { HttpClient } from '../../lib/http-client.mjs';
-import { NodeProcess } from '../../lib/node-process.mjs';
+import { Cluster } from '../../lib/cluster.mjs';
+import { nodeEnvironment } from '../../lib/node-process.mjs';
+import { joinFlags, LOOPBACK, loopbackPlaces } from '../../lib/places.mjs';
 import { until } from '../../lib/until.mjs';
 import { Load } from './load.mjs';
-import { addressFlags, joinFlags } from './places.mjs';
 import { makeScratch } from './scratch.mjs';
 
 const LEADER_MS = 30_000;
@@ -30,49 +27,38 @@ const VOTERS = 3;
 const CHANGE_MS = 40_000;
 /** In their own namespaces, nodes have the usual ports. */
 const USUAL_PORTS = { client: 2379, peer: 2380, gossip: 7946 };
-const LOOPBACK = '127.0.0.1';
 const TRUSTED_NETWORK = { KVORUM_TRUST_NETWORK: 'true' };
 
 export class Lab {
   problems = new Problems();
   root = makeScratch();
-  http = new HttpClient();
+  http;
   cluster;
   #network;
-  /** Holds the data directories. Logs are always in `root`, which outlasts the process. */
-  #dataRoot;
   #loads = [];
   #clients = [];
   #mounts = [];
-  /** How each process is started: `place`, `flags`, `dataDir`. */
-  #plans = new Map();
-  #onEnded = (text) => this.problems.report('ended', text);
 
   /**
    * `signal` ends clients when the scenario's time is over; `network` is undefined if namespaces are unavailable.
    * `memory`: a folder in memory, if the data of the nodes should be there.
    */
   constructor({ chance, network, signal, memory }) {
-    this.cluster = new Cluster({ http: this.http, root: this.root, nodes: [] });
+    // Logs are always in `root`, which outlasts the process.
+    const dataRoot = memory === undefined ? this.root : makeScratch(memory);
+    this.cluster = new Cluster({ root: this.root, dataRoot, onEnded: (text) => this.problems.report('ended', text) });
+    this.http = this.cluster.http;
     this.chance = chance;
     this.signal = signal;
     this.#network = network;
-    this.#dataRoot = memory === undefined ? this.root : makeScratch(memory);
   }
 
   /** Creates addresses for nodes, each with `host`, `ports` and a way to start a program there. */
   async places(count, { inNetwork = false } = {}) {
-    if (inNetwork) {
-      const places = [];
-      for (let i = 0; i < count; i += 1)
-        places.push(Object.assign(await this.#network.addPlace(), { ports: USUAL_PORTS }));
-      return places;
-    }
-    const ports = await freePorts(count * 3);
-    return Array.from({ length: count }, (_, i) => {
-      const [client, peer, gossip] = ports.slice(i * 3);
-      return { host: LOOPBACK, prefix: [], ports: { client, peer, gossip } };
-    });
+    if (!inNetwork) return loopbackPlaces(count);
+    const places = [];
+    while (places.length < count) places.push(Object.assign(await this.#network.addPlace(), { ports: USUAL_PORTS }));
+    return places;
   }
 
   /**
@@ -80,36 +66,26 @@ export class Lab {
    * that run another `kvorum` than this checkout's.
    */
   addNode({ id, place, flags, command }) {
-    const dataDir = join(this.#dataRoot, `node-${id}`);
-    mkdirSync(dataDir, { mode: 0o700 });
-    this.#plans.set(id, { place, flags, dataDir });
-    const node = new NodeProcess({
-      id,
-      ...this.#wordsOf(id),
-      command,
-      // In a namespace, others can reach the node's ports. Even `dull` turns rights on only after the start.
-      env: { ...nodeEnvironment(), ...(place.host === LOOPBACK ? {} : TRUSTED_NETWORK) },
-      logPath: join(this.root, `node-${id}.log`),
-      onEnded: this.#onEnded,
-    });
-    this.cluster.nodes.push(node);
-    return node;
+    mkdirSync(this.dataDir(id), { mode: 0o700 });
+    // In a namespace, others can reach the node's ports. Even `dull` turns rights on only after the start.
+    const env = nodeEnvironment(place.host === LOOPBACK ? {} : TRUSTED_NETWORK);
+    return this.cluster.add({ id, place, flags, command, env });
   }
 
   node(id) {
-    return this.cluster.nodes.find((node) => node.id === id);
+    return this.cluster.node(id);
   }
 
   place(id) {
-    return this.#plans.get(id).place;
+    return this.cluster.plan(id).place;
   }
 
   flags(id) {
-    return this.#plans.get(id).flags;
+    return this.cluster.plan(id).flags;
   }
 
   dataDir(id) {
-    return this.#plans.get(id).dataDir;
+    return this.cluster.dataDir(id);
   }
 
   /**
@@ -124,9 +100,7 @@ export class Lab {
 
   /** The complete lines that this process has logged in all its runs. */
   logLines(id) {
-    return readFileSync(join(this.root, `node-${id}.log`), 'utf8')
-      .split('\n')
-      .slice(0, -1);
+    return this.cluster.logLines(id);
   }
 
   /** The parsed lines of these kinds of `logEvents`. */
@@ -138,15 +112,7 @@ export class Lab {
 
   /** Changes the place or flags for the next start of this process. */
   replan(id, changes) {
-    this.#plans.set(id, { ...this.#plans.get(id), ...changes });
-    this.node(id).change(this.#wordsOf(id));
-  }
-
-  #wordsOf(id) {
-    const { place, flags, dataDir } = this.#plans.get(id);
-    const gossips = flags.includes('--join') || flags.includes('--bootstrap');
-    const addresses = addressFlags(place, { gossips });
-    return { prefix: place.prefix, args: [...flags, ...addresses, '--data-dir', dataDir, '--log-format', 'json'] };
+    this.cluster.replan(id, changes);
   }
 
   /** Stops a node normally, calls `change` with it, and starts it again. Resolves when it has caught up. */
@@ -170,16 +136,11 @@ export class Lab {
     rmSync(this.dataDir(id), { recursive: true });
   }
 
-  /** Starts nodes that know each other from the start, and waits for their leader. Resolves with their places. */
-  async startStatic({ size = 3, flags = [] } = {}) {
-    const places = await this.places(size);
-    const peers = places.map(({ host, ports }, at) => `${at + 1}=${host}:${ports.peer}`).join(',');
-    for (const [at, place] of places.entries()) {
-      this.addNode({ id: at + 1, place, flags: ['--node-id', String(at + 1), '--peers', peers, ...flags] });
-    }
+  /** Starts nodes that know each other from the start, and waits for their leader. See `Cluster.addStatic`. */
+  async startStatic(options) {
+    await this.cluster.addStatic(options);
     await this.cluster.startMissing();
     await this.leader();
-    return places;
   }
 
   /**
@@ -207,7 +168,7 @@ export class Lab {
   async embed(by) {
     const [{ host, ports }] = await this.places(1);
     const node = await startNode({
-      dataDir: join(this.#dataRoot, 'embedded'),
+      dataDir: this.dataDir('embedded'),
       join: [`${by.host}:${by.ports.gossip}`],
       clientAddress: `${host}:${ports.client}`,
       peerAddress: `${host}:${ports.peer}`,
@@ -299,7 +260,7 @@ export class Lab {
 
   /** The client address of a running node. */
   anyAddress() {
-    return this.chance.pick(this.cluster.nodes.filter(({ address }) => address !== undefined)).address;
+    return this.chance.pick(this.cluster.addresses);
   }
 
   /** All replicas on all running nodes reach the same state. */
@@ -311,10 +272,8 @@ export class Lab {
   async close({ keepsData }) {
     await Promise.all(this.#loads.map((load) => load.abandon()));
     await Promise.all(this.#clients.map((client) => client.close()));
-    await this.cluster.kill(this.cluster.ids);
-    this.http.close();
+    await this.cluster.kill();
     for (const path of this.#mounts.splice(0)) await mustRun('umount', [path]);
-    if (this.#dataRoot !== this.root) rmSync(this.#dataRoot, { recursive: true, force: true });
-    if (!keepsData) rmSync(this.root, { recursive: true, force: true });
+    await this.cluster.close({ keepsData });
   }
 }

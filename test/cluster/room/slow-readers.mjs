@@ -6,14 +6,13 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { nodeEnvironment } from '../../lib/cluster.mjs';
-import { SCRIPT } from '../../lib/node-process.mjs';
+import { nodeEnvironment, SCRIPT } from '../../lib/node-process.mjs';
 
 const PAGE_KEYS = 100;
 
 /** A command that prints about `bytes`. `finish` resolves with the chunks of its output. */
 export async function slowCommand(lab, words, { endpoint, bytes }) {
-  const env = { ...nodeEnvironment(), KVORUM_ENDPOINTS: endpoint };
+  const env = nodeEnvironment({ KVORUM_ENDPOINTS: endpoint });
   // If the scenario fails, the command ends with its nodes or its pipe.
   const child = spawn(process.execPath, [SCRIPT, ...words], { env, stdio: ['ignore', 'pipe', 'pipe'] });
   lab.signal.addEventListener('abort', () => child.kill('SIGKILL'));

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { mustRun } from '../../../scripts/lib/run.mjs';
-import { nodeEnvironment } from '../../lib/cluster.mjs';
+import { nodeEnvironment } from '../../lib/node-process.mjs';
 
 export const MIB = 2 ** 20;
 const MEMORY_MIB = 512;
@@ -29,7 +29,7 @@ export class SmallNodes {
       await lab.mountDisk(node.id, diskBytes);
       // In a container, Node.js takes half of the limit for its heap.
       const heap = { NODE_OPTIONS: `--max-old-space-size=${MEMORY_MIB / 2}` };
-      node.change({ env: { ...nodeEnvironment(), ...heap, LD_PRELOAD: library, HUNG_WHILE: this.#markOf(node.id) } });
+      node.change({ env: nodeEnvironment({ ...heap, LD_PRELOAD: library, HUNG_WHILE: this.#markOf(node.id) }) });
     };
     const memory = ['--memory-bytes', `${MEMORY_MIB}MiB`];
     await lab.startManaged({ size: this.ids.length, flags: [...memory, ...flags], beforeStart });

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
 import { kvorum } from '../lib/commands.mjs';
 import { requireBalance } from '../lib/placement.mjs';
-import { joinFlags } from '../lib/places.mjs';
+import { joinFlags } from '../../lib/places.mjs';
 import { percents } from '../lib/words.mjs';
 import { memoryForKeys } from './small-nodes.mjs';
 

@@ -1,6 +1,6 @@
 /** How much a new node that must fetch all data slows down the others. */
 import assert from 'node:assert/strict';
-import { latencySummary, openLoop } from '../../../bench/lib/open-loop.mjs';
+import { latencySummary, openLoop } from '../../lib/open-loop.mjs';
 import { until } from '../../lib/until.mjs';
 import { seconds } from '../lib/words.mjs';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { kvorum, printedCommands } from '../lib/commands.mjs';
 import { requireBalance } from '../lib/placement.mjs';
-import { addressFlags } from '../lib/places.mjs';
+import { addressFlags } from '../../lib/places.mjs';
 import { resize, startWithData } from '../lib/resize.mjs';
 import { seconds } from '../lib/words.mjs';
 

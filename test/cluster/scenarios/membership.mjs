@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { hasReturned } from '../../failover/killer.mjs';
 import { until } from '../../lib/until.mjs';
-import { joinFlags } from '../lib/places.mjs';
+import { joinFlags } from '../../lib/places.mjs';
 import { seconds } from '../lib/words.mjs';
 
 const SOME = 200;

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
 import { requireSoon } from '../../lib/until.mjs';
 import { kvorum } from '../lib/commands.mjs';
-import { joinFlags } from '../lib/places.mjs';
+import { joinFlags } from '../../lib/places.mjs';
 import { seconds } from '../lib/words.mjs';
 import { slowCommand, slowPages } from '../room/slow-readers.mjs';
 import { MIB, SmallNodes } from '../room/small-nodes.mjs';

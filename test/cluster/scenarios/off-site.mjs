@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { latencySummary, openLoop } from '../../../bench/lib/open-loop.mjs';
+import { latencySummary, openLoop } from '../../lib/open-loop.mjs';
 import { PATH } from '../../../scripts/ci/programs.mjs';
 import { mustRun } from '../../../scripts/lib/run.mjs';
 import { commandLines, FOR_OFF_SITE } from '../../docs/command-lines.mjs';
@@ -11,7 +11,7 @@ import { until } from '../../lib/until.mjs';
 import { BUCKET, Storage } from '../../off-site/storage.mjs';
 import { kvorum, printedCommands } from '../lib/commands.mjs';
 import { KeyspaceLoad } from '../lib/keyspace-load.mjs';
-import { addressFlags } from '../lib/places.mjs';
+import { addressFlags } from '../../lib/places.mjs';
 import { closeCluster, tokenIn } from '../lib/rights.mjs';
 import { seconds } from '../lib/words.mjs';
 

@@ -1,7 +1,7 @@
 /** A few keys are overwritten all the time: old values must not fill the disk. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { openLoop } from '../../../bench/lib/open-loop.mjs';
+import { openLoop } from '../../lib/open-loop.mjs';
 import { bytesOnDisk } from '../lib/scratch.mjs';
 
 const MINUTES = 10;

@@ -1,7 +1,7 @@
 /** The only failure that needs an operator: more than half of the nodes are lost. */
 import assert from 'node:assert/strict';
 import { kvorum } from '../lib/commands.mjs';
-import { joinFlags } from '../lib/places.mjs';
+import { joinFlags } from '../../lib/places.mjs';
 import { seconds } from '../lib/words.mjs';
 
 const SIZE = 5;

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { median } from '../../../bench/lib/report.mjs';
+import { SHORT_LOG } from '../../lib/cluster.mjs';
+import { median } from '../../lib/percentile.mjs';
 import { checkFollowerReads } from '../../failover/follower-reads.mjs';
 import { killLeader } from '../../failover/killer.mjs';
 import { idleVerdict } from '../lib/idle-verdict.mjs';
@@ -13,15 +14,6 @@ import { startYardstick } from '../lib/yardstick.mjs';
 const MEDIAN_MS_MAX = 1500;
 /** From a kill to the next write of every writer. */
 const WORST_MS_MAX = 2500;
-/** So that segments change often, and a node that was away may need a snapshot. */
-const SHORT_LOG = [
-  '--wal-segment-bytes',
-  '256KiB',
-  '--log-retain-bytes',
-  '128KiB',
-  '--log-retain-bytes-node',
-  '256KiB',
-];
 const FULL_SPEED = { writerMs: 0, readerMs: 5 };
 /** After the kills come as many reads as increments were asked for, within these limits. */
 const READS_MIN = 5_000;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { buildAddon } from '../../leaks/probe.mjs';
-import { joinFlags } from '../lib/places.mjs';
+import { joinFlags } from '../../lib/places.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 import { Faults } from './faults.mjs';
 import { Stalls } from './stalls.mjs';

@@ -2,18 +2,16 @@
  * The three kvorum nodes in which the API server keeps its state. Their client ports need a certificate. Each node has a
  * network namespace on the bridge `eth0`, so that it can be cut off from the others while clients still reach it.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, openSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/lib/root.mjs';
 import { mustRun, run } from '../../../scripts/lib/run.mjs';
+import { NodeProcess, SCRIPT } from '../../lib/node-process.mjs';
 
-const KVORUM = join(root, 'lib/bin.js');
 const IDS = [1, 2, 3];
 /** Pods that start keep both cores busy, which must not cause elections. */
 export const ELECTION_MS = 1_500;
 
+const kvorum = (...words) => mustRun(process.execPath, [SCRIPT, ...words]);
 const hostOf = (id) => `10.77.0.1${id}`;
 const namespaceOf = (id) => `store-${id}`;
 const urlOf = (id) => `https://${hostOf(id)}:2379`;
@@ -21,7 +19,7 @@ const urlOf = (id) => `https://${hostOf(id)}:2379`;
 export class Store {
   #home;
   #logs;
-  #children = new Map();
+  #nodes = new Map();
 
   /** `home`: an empty folder; `logs`: the folder for the nodes' logs. */
   constructor({ home, logs }) {
@@ -47,16 +45,7 @@ export class Store {
   /** Before any pod runs: the first `ip netns add` mounts over the namespaces of pods, which then cannot be deleted. */
   async create() {
     const nodes = IDS.flatMap((id) => ['--node', `node-${id}=${hostOf(id)}`]);
-    await mustRun(process.execPath, [
-      KVORUM,
-      'certs',
-      'create',
-      ...nodes,
-      '--client',
-      'apiserver',
-      '--out',
-      this.#home,
-    ]);
+    await kvorum('certs', 'create', ...nodes, '--client', 'apiserver', '--out', this.#home);
     for (const id of IDS) {
       const name = namespaceOf(id);
       await mustRun('ip', ['netns', 'add', name]);
@@ -69,8 +58,7 @@ export class Store {
   /** `restore`: the arguments of `kvorum restore`, unless the nodes begin empty. */
   async startAll(restore) {
     for (const id of IDS) {
-      if (restore !== undefined)
-        await mustRun(process.execPath, [KVORUM, 'restore', ...restore, ...this.#identity(id)]);
+      if (restore !== undefined) await kvorum('restore', ...restore, ...this.#identity(id));
       this.start(id);
     }
   }
@@ -82,25 +70,22 @@ export class Store {
       ...['--tls-cert', cert, '--tls-key', key, '--tls-client-ca', ca, '--disk-reserve-bytes', '0'],
       ...['--peer-tls-cert', cert, '--peer-tls-key', key, '--peer-tls-ca', ca],
     ];
-    const log = openSync(join(this.#logs, `${namespaceOf(id)}.log`), 'a');
-    const command = [
-      'netns',
-      'exec',
-      namespaceOf(id),
-      process.execPath,
-      KVORUM,
-      'serve',
-      ...this.#identity(id),
-      ...flags,
-    ];
-    this.#children.set(id, spawn('ip', command, { stdio: ['ignore', log, log] }));
-    closeSync(log);
+    const node = new NodeProcess({
+      id,
+      args: [...this.#identity(id), ...flags],
+      prefix: ['ip', 'netns', 'exec', namespaceOf(id)],
+      logPath: join(this.#logs, `${namespaceOf(id)}.log`),
+      onEnded: console.error,
+    });
+    this.#nodes.set(id, node);
+    // The scenes wait until the store answers.
+    void node.start();
   }
 
   async kill(id) {
-    const child = this.#children.get(id);
-    if (!child.kill('SIGKILL')) throw new Error(`node ${id} of the store had ended by itself; logs: ${this.#logs}`);
-    await once(child, 'exit');
+    const node = this.#nodes.get(id);
+    if (!node.isRunning) throw new Error(`node ${id} of the store had ended by itself; logs: ${this.#logs}`);
+    await node.kill();
   }
 
   /** Drops all packets between this node and the others. Resolves with the function that ends that. */
@@ -134,14 +119,7 @@ export class Store {
     const restore = async (id) => {
       await this.kill(id);
       rmSync(this.#dataDir(id), { recursive: true });
-      await mustRun(process.execPath, [
-        KVORUM,
-        'restore',
-        file,
-        '--bump-revision',
-        '1000000000',
-        ...this.#identity(id),
-      ]);
+      await kvorum('restore', file, '--bump-revision', '1000000000', ...this.#identity(id));
     };
     await Promise.all(IDS.map(restore));
     for (const id of IDS) this.start(id);

@@ -1,13 +1,12 @@
 // A real etcd, built from its public source if Go and its modules are available: one node on loopback, and the calls
 // that the comparison needs.
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { createRealClock, createRuntime, GrpcClient, socketConnector } from '../../../packages/grpc/dist/index.js';
-import { freePorts } from '../../../packages/server/dist/testing/free-ports.js';
 import { buildOnce } from '../../../scripts/lib/build-once.mjs';
 import { run } from '../../../scripts/lib/run.mjs';
-import { endProcess } from '../gossip/end-process.mjs';
+import { loopbackPlaces } from '../../lib/places.mjs';
+import { ServerProcess } from '../../lib/server-process.mjs';
 import { grantLease, range, txn } from './messages.mjs';
 
 const MODULE = 'go.etcd.io/etcd/server/v3';
@@ -44,49 +43,39 @@ async function build(folder, timeoutMs) {
 export async function startEtcd(program, folder) {
   for (let start = 1; ; start += 1) {
     // etcd cannot report a port that it chose, so it gets a free one. Another program may take that first.
-    const [port, peerPort] = await freePorts(2);
-    const child = await tryStart(program, join(folder, `${start}`), port, peerPort);
-    if (child !== undefined) return new Etcd(child, port);
-    if (start === STARTS_MAX) throw new Error(`etcd did not start in ${STARTS_MAX} attempts`);
+    const places = await loopbackPlaces(1);
+    const words = etcdFlags({ id: 1, dataDir: join(folder, `${start}`), places });
+    // Its data need not survive.
+    const server = new ServerProcess([program, ...words, '--unsafe-no-fsync']);
+    try {
+      await server.untilPrinted(/ready to serve client requests/);
+      return new Etcd(server, places[0].ports.client);
+    } catch (cause) {
+      await server.kill();
+      if (start === STARTS_MAX) throw new Error(`etcd did not start in ${STARTS_MAX} attempts`, { cause });
+    }
   }
 }
 
-/** Undefined if it ended instead of serving. */
-async function tryStart(program, folder, port, peerPort) {
-  const client = `http://127.0.0.1:${port}`;
-  const peer = `http://127.0.0.1:${peerPort}`;
-  const flags = {
-    name: 'one',
-    'data-dir': folder,
-    'listen-client-urls': client,
-    'advertise-client-urls': client,
-    'listen-peer-urls': peer,
-    'initial-advertise-peer-urls': peer,
-    'initial-cluster': `one=${peer}`,
-    // Its data need not survive.
-    'unsafe-no-fsync': 'true',
-  };
-  const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-  // etcd also reads variables, and ends if a flag is given twice.
-  const child = spawn(program, args, { env: {}, stdio: ['ignore', 'ignore', 'pipe'] });
-  const isServing = await new Promise((resolve) => {
-    createInterface({ input: child.stderr }).on('line', (line) => {
-      if (line.includes('ready to serve client requests')) resolve(true);
-    });
-    child.once('error', () => resolve(false));
-    child.once('exit', () => resolve(false));
-  });
-  return isServing ? child : undefined;
+/** The flags of one member of a new cluster, which has a member at each of `places`. Ids count from 1. */
+export function etcdFlags({ id, dataDir, places }) {
+  const url = ({ host, ports }, kind) => `http://${host}:${ports[kind]}`;
+  const [client, peer] = ['client', 'peer'].map((kind) => url(places[id - 1], kind));
+  return [
+    ...[`--name=${id}`, `--data-dir=${dataDir}`],
+    ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
+    ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+    `--initial-cluster=${places.map((place, at) => `${at + 1}=${url(place, 'peer')}`).join()}`,
+  ];
 }
 
 class Etcd {
-  #child;
+  #server;
   #client;
 
-  constructor(child, port) {
-    this.#child = child;
+  constructor(server, port) {
+    this.#server = server;
     this.port = port;
-    this.pid = child.pid;
     const runtime = createRuntime(createRealClock());
     this.#client = new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port }) });
   }
@@ -107,6 +96,6 @@ class Etcd {
 
   async close() {
     await this.#client.destroy();
-    await endProcess(this.#child);
+    await this.#server.kill();
   }
 }

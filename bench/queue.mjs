@@ -1,14 +1,17 @@
 /**
  * The queue beside BullMQ on a `redis-server` that syncs every write, as the node does. Workers are processes. Jobs do
  * nothing, and are deleted when they are done. The CPU time is that of the server and all workers together.
+ * `npm run bench -- queue [--against FOLDER]`; with that, the node and the workers of another checkout take turns, too.
  */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { medians } from './comparison.mjs';
-import { ask, cpuMicrosOf } from './node-processes.mjs';
-import { redisVersion, withRedis } from './redis-server.mjs';
-import { figure } from './report.mjs';
+import { AGAINST, medians, readCounts } from './lib/comparison.mjs';
+import { cpuMicrosOf } from './lib/cpu.mjs';
+import { checkouts, withNode } from './lib/nodes.mjs';
+import { redisVersion, withRedis } from './lib/redis-server.mjs';
+import { figure } from './lib/report.mjs';
+import { inScratch } from './lib/scratch.mjs';
 
 const PROCESSES = [1, 4, 16];
 /** Of each process, with the number of jobs that are timed. The systems take turns; a figure is the median of the rounds. */
@@ -17,20 +20,24 @@ const LOADS = [
   { concurrency: 10, jobs: 20_000, rounds: 1 },
   { concurrency: 1, jobs: 3_000, rounds: 1 },
 ];
-const SIZES = [20_000, 200_000];
-const CALLS = 1_000;
 const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 
-/** @param nodes that of this checkout, and perhaps of another */
-export async function measureWorkers(folder, nodes) {
-  const ours = nodes.map(({ kv, ...node }, at) => ({
-    ...node,
-    system: at === 0 ? 'kvorum' : 'the other checkout',
-    add: (name, values) => kv.queue(name).addMany(values),
-    workers: [],
-  }));
-  if (redisVersion() === undefined) await measureSystems(ours);
-  else await withRedis(folder, async (...redis) => measureSystems([...ours, await bullOn(...redis)]));
+const { against } = readCounts({}, { against: AGAINST });
+await inScratch((folder) => startAndMeasure(folder, checkouts(against), []));
+
+/** Starts a node of each kind, and then Redis. `servers` are running already. */
+function startAndMeasure(folder, [kind, ...others], servers) {
+  if (kind !== undefined) {
+    return withNode(kind, folder, ({ kv, address, pid }) => {
+      const add = (name, values) => kv.queue(name).addMany(values);
+      const server = { system: kind.name, client: kind.client, address, pid, add, workers: [] };
+      return startAndMeasure(folder, others, [...servers, server]);
+    });
+  }
+  if (redisVersion() !== undefined)
+    return withRedis(folder, async (...redis) => measureSystems([...servers, await bullOn(...redis)]));
+  console.log('       BullMQ is skipped: redis-server is not installed');
+  return measureSystems(servers);
 }
 
 function report(processes, { concurrency }, [{ cpu, rate }, ...others]) {
@@ -42,32 +49,6 @@ function report(processes, { concurrency }, [{ cpu, rate }, ...others]) {
   for (const each of others) figure(`  the same with ${each.system}`, each.cpu, 'µs');
   figure(`jobs, concurrency ${name}`, rate, '/s', least);
   for (const each of others) figure(`  the same with ${each.system}`, each.rate, '/s');
-}
-
-/** Half of the jobs are delayed, and come first, so that each claim has to get past them. */
-export async function measureSizes(kv, { pid }) {
-  const usual = new Map();
-  for (const size of SIZES) {
-    const queue = kv.queue(`size-${size}`);
-    await queue.addMany(new Array(size / 2).fill(0), { delay: '1h', priority: 1 });
-    await queue.addMany(new Array(size / 2).fill(0));
-    const calls = { 'counts()': () => queue.counts(), 'take() and done()': async () => (await queue.take()).done() };
-    for (const [name, call] of Object.entries(calls)) {
-      await cpuPerCall(call, pid);
-      const cpu = await cpuPerCall(call, pid);
-      const target = usual.has(name)
-        ? { most: 1.25 * usual.get(name), because: 'as with a tenth, plus noise' }
-        : undefined;
-      figure(`CPU of ${name}, ${size.toLocaleString('en-US')} jobs`, cpu, 'µs', target);
-      usual.set(name, cpu);
-    }
-  }
-}
-
-async function cpuPerCall(call, pid) {
-  const before = cpuOf([pid, process.pid]);
-  for (let at = 0; at < CALLS; at += 1) await call();
-  return (cpuOf([pid, process.pid]) - before) / CALLS;
 }
 
 async function bullOn(address, pid) {
@@ -106,7 +87,9 @@ async function measureSystems(servers) {
 async function warmUp(server, processes) {
   const { system, address, client, workers } = server;
   while (workers.length < processes) {
-    workers.push(fork(new URL('./queue-child.mjs', import.meta.url), [JSON.stringify({ system, address, client })]));
+    workers.push(
+      fork(new URL('./lib/queue-child.mjs', import.meta.url), [JSON.stringify({ system, address, client })]),
+    );
     await once(workers.at(-1), 'message');
   }
   await drain(server, `warm-up-${processes}`, { concurrency: 10, jobs: 10_000 + 2_000 * processes });
@@ -116,19 +99,24 @@ async function warmUp(server, processes) {
 async function drain({ pid, add, workers }, name, { concurrency, jobs }) {
   await add(name, [...new Array(jobs - 1).fill(value), { isLast: true }]);
   const pids = [pid, ...workers.map((worker) => worker.pid)];
-  const [before, startedMs] = [cpuOf(pids), performance.now()];
+  const [before, startedMs] = [cpuMicrosOf(...pids), performance.now()];
   const last = new Promise((resolve) => {
     for (const worker of workers)
       worker.removeAllListeners('message').on('message', (message) => message === 'last' && resolve());
   });
   await Promise.all([last, ...workers.map((worker) => ask(worker, { name, concurrency }))]);
-  const result = { cpu: (cpuOf(pids) - before) / jobs, rate: (1_000 * jobs) / (performance.now() - startedMs) };
+  const result = {
+    cpu: (cpuMicrosOf(...pids) - before) / jobs,
+    rate: (1_000 * jobs) / (performance.now() - startedMs),
+  };
   const answers = await Promise.all(workers.map((worker) => ask(worker, 'stop')));
   const runs = answers.reduce((sum, answer) => sum + answer.runs, 0);
   assert.ok(runs <= jobs && runs >= jobs - concurrency * workers.length, `${runs} runs of ${jobs} jobs`);
   return result;
 }
 
-function cpuOf(pids) {
-  return pids.reduce((sum, pid) => sum + cpuMicrosOf(pid), 0);
+async function ask(worker, question) {
+  worker.send(question);
+  const [answer] = await once(worker, 'message');
+  return answer;
 }

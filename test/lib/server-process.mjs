@@ -1,10 +1,11 @@
-/** Servers that are started by their own command, and don't end with their parent by themselves. */
+/** A server such as etcd or Redis. It does not end with its parent by itself, so it is killed when this process exits. */
+import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const OUTPUT_CHARACTERS_KEPT = 2_000;
+const OUTPUT_CHARACTERS_KEPT = 20_000;
 const POLL_MS = 25;
 const WAIT_MS_MAX = 300_000;
 
@@ -20,8 +21,8 @@ export class ServerProcess {
   #output = '';
 
   /** Without variables, since both etcd and kvorum take options from them. */
-  constructor([program, ...args]) {
-    const child = spawn(program, args, { env: { PATH: process.env.PATH }, stdio: ['ignore', 'pipe', 'pipe'] });
+  constructor([program, ...args], { cwd } = {}) {
+    const child = spawn(program, args, { cwd, env: { PATH: process.env.PATH }, stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => (this.#output = (this.#output + chunk).slice(-OUTPUT_CHARACTERS_KEPT)));
     running.add(child);
@@ -47,6 +48,11 @@ export class ServerProcess {
       }
       await sleep(POLL_MS);
     }
+  }
+
+  /** Waits until the end of the output matches. Rejects like `until`. */
+  untilPrinted(pattern) {
+    return this.until(() => assert.match(this.#output, pattern));
   }
 
   async kill() {

@@ -3,7 +3,7 @@
  * time when a request should have been sent. If a server is blocked for a second, all requests of that second show it.
  * In a closed loop, only one would.
  */
-import { percentile } from './report.mjs';
+import { percentile } from './percentile.mjs';
 
 /** When request `n` should be sent. */
 export function dueMs(startMs, n, rate) {
