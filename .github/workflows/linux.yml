@@ -19,10 +19,10 @@ jobs:
     outputs:
       jobs: ${{ steps.matrix.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - id: matrix
@@ -45,14 +45,14 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init --shm-size 4g --volume /tmp
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The upgrade tests build released commits.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
-          go-version: stable
+          go-version: "1.27"
           cache: false
       - uses: mamba-org/setup-micromamba@v3
       - run: git config --system safe.directory '*'

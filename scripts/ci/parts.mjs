@@ -153,7 +153,7 @@ export const parts = {
   },
   languages: {
     about: 'the examples in Python and Go; Go code from all .proto files',
-    needs: ['curl', 'python3', 'python3-pip', 'protobuf-compiler', 'go-example'],
+    needs: ['curl', 'python', 'protobuf-compiler', 'go-example'],
     tests: ['examples/languages.'],
     isExtra: true,
   },

@@ -11,8 +11,9 @@ const INSTALL_MS_MAX = 900_000;
 
 /** For the commands of the parts. */
 export const PATH = [
-  // The system's `age` can be too old.
+  // The system's `age` and Python can be too old.
   join(FOLDER, 's3', 'bin'),
+  join(FOLDER, 'python', 'bin'),
   process.env.PATH,
   join(FOLDER, 'actionlint', 'bin'),
   join(FOLDER, 'go'),
@@ -39,7 +40,6 @@ const debian = {
   prometheus: 'command -v promtool',
   'prometheus-alertmanager': 'command -v prometheus-alertmanager',
   'protobuf-compiler': 'command -v protoc',
-  python3: 'command -v python3',
   'python3-grpcio': '/usr/bin/python3 -c "import grpc"',
   'python3-pip': 'python3 -m pip --version',
   'qemu-user': 'command -v qemu-aarch64',
@@ -60,6 +60,10 @@ const KUBERNETES = 'kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-clien
 const others = {
   actionlint: () => fromConda('actionlint', 'actionlint', 'actionlint=1.7 shellcheck'),
   kubernetes: () => fromConda('kubernetes', 'helm', `${KUBERNETES} etcd=3.4 coredns=1.8`),
+  async python() {
+    const { output } = await run('bash', ['-c', 'python3 -m pip --version']);
+    if (!output.includes('(python 3.15)')) await fromConda('python', 'python3', 'python=3.15 pip');
+  },
   's3-servers': () => fromConda('s3', 'minio', 'minio-server rclone age'),
   h2spec: () => runInstaller('go', 'install', 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible'),
   'deploy-parsers': () => fillGoCache('kubernetes'),

@@ -3,7 +3,7 @@ module etcd-raft
 go 1.27.0
 
 require (
-	github.com/cockroachdb/datadriven v1.0.2
+	github.com/cockroachdb/datadriven v1.0.3
 	go.etcd.io/raft/v3 v3.7.0
 )
 
