@@ -19,6 +19,12 @@ test('its code has only characters that V8 stores in one byte', () => {
   assert.deepEqual(code.match(/[\u0100-\uffff]/g), null);
 });
 
+test('the dashboard runs in browsers, so it uses nothing that only Node.js 26 is sure to have', () => {
+  const [script] = readdirSync(join(lib, 'ui')).filter((name) => name.endsWith('.js'));
+  const newer = /\.(getOrInsert\w*|(to|from)(Base64|Hex))\(|\bTemporal\./g;
+  assert.deepEqual(readFileSync(join(lib, 'ui', script), 'utf8').match(newer), null);
+});
+
 test('the cron library is bundled, with its licence', () => {
   assert.equal(code.includes('from "croner"'), false);
   assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^croner@[\d.]+\n\n.*MIT/);

@@ -82,7 +82,7 @@ function byProcess(paths) {
     const name = label(path);
     const [folder] = /^packages\/(server\/src\/)?[^/]+\//.exec(name) ?? [path];
     const group = SHARED.find((pattern) => pattern.test(name)) ?? folder;
-    groups.set(group, [...(groups.get(group) ?? []), path]);
+    groups.getOrInsert(group, []).push(path);
   }
   return [...groups.values()].filter((group) => group.length > 0);
 }

@@ -28,8 +28,7 @@ test('a draft is cleared if its save finishes after another key was opened', { s
   for (const name of ['slow/a', 'slow/b']) await node.set(name, name);
   const page = await open(t, { path: '#keys?prefix=slow/' });
   const value = page.getByRole('textbox', { name: 'Value' });
-  let letGo;
-  const isHeld = new Promise((resolve) => (letGo = resolve));
+  const { promise: isHeld, resolve: letGo } = Promise.withResolvers();
   await page.route(/kv\/slow\/a/, async (route) => {
     if (route.request().method() === 'PUT') await isHeld;
     await route.continue();

@@ -199,8 +199,7 @@ test('live changes say when they fail and come back, in more tabs than a browser
 test('the list of keys waits for the cluster, and the header shows when no node answers', { skip }, async (t) => {
   await node.set('back/again', '');
   const page = await open(t, { path: '#timeline' });
-  let answer;
-  const isHeld = new Promise((resolve) => (answer = resolve));
+  const { promise: isHeld, resolve: answer } = Promise.withResolvers();
   const json = { error: { code: 'UNAVAILABLE', message: 'no quorum' } };
   await page.route('**/kv/?**', (route) => isHeld.then(() => route.fulfill({ status: 503, json })));
   await page.goto(`http://127.0.0.1:${port}/ui/#keys?prefix=back/`);

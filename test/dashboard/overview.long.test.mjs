@@ -47,8 +47,7 @@ const refusal = { status: 503, json: { error: { code: 'UNAVAILABLE', message: 'n
 
 /** Confirms the removal of node 3, and returns a function that makes it fail. */
 async function beginRemoval(page) {
-  let hold;
-  const held = new Promise((resolve) => (hold = resolve));
+  const { promise: held, resolve: hold } = Promise.withResolvers();
   await page.route('**/cluster/retire?*', hold);
   await press(page, 'Remove node 3');
   await press(page, 'Remove');

@@ -34,8 +34,7 @@ async function openPage(t, looks) {
 
 /** Holds back the next write. Returns the function that lets it go. */
 async function holdWrite(page, key) {
-  let letGo;
-  const isHeld = new Promise((resolve) => (letGo = resolve));
+  const { promise: isHeld, resolve: letGo } = Promise.withResolvers();
   await page.route(urlOf(key), async (route) => {
     if (isWrite(route.request())) await isHeld;
     await route.continue();

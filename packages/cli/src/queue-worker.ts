@@ -18,7 +18,6 @@ import { openClient } from './client/connection.js';
 import { CommandError, wordsOf } from './command-error.js';
 import type { ClientFlags } from './commands/client-flags.js';
 import { showText } from './commands/queue-text.js';
-import { createDeferred } from './deferred.js';
 import { KeptOutput, openUnlinked } from './job-streams.js';
 import { LockedCommand, suspendSignals } from './lock/locked-command.js';
 import { codeOf } from './lock/process-table.js';
@@ -93,7 +92,7 @@ class Worker {
   readonly #words: readonly string[];
   readonly #flags: WorkFlags;
   readonly #stop = new AbortController();
-  readonly #interrupted = createDeferred<void>();
+  readonly #interrupted = Promise.withResolvers<void>();
   /** Each with the end of its processes. */
   readonly #running = new Map<LockedCommand, Promise<number>>();
   #hasWarnedOfSocket = false;

@@ -11,14 +11,13 @@ import { startMemoryNode } from './testing/memory-node.js';
 import { createTestTerminal } from './testing/test-terminal.js';
 
 const script = fileURLToPath(new URL('./bin.js', import.meta.url));
-const HOOKS = `import { writeSync } from 'node:fs';
-export async function load(url, context, next) { writeSync(2, url + '\\n'); return next(url, context); }`;
-const asData = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
-const noteLoads = asData(`import { register } from 'node:module'; register(${JSON.stringify(asData(HOOKS))});`);
+const HOOKS = `import { writeSync } from 'node:fs'; import { registerHooks } from 'node:module';
+registerHooks({ load(url, context, next) { writeSync(2, url + '\\n'); return next(url, context); } });`;
+const NOTE_LOADS = `data:text/javascript,${encodeURIComponent(HOOKS)}`;
 
 /** What the command loads: folders in `packages`, or names of other packages. */
 async function loadedBy(args: readonly string[]): Promise<{ out: string; places: readonly string[]; urls: string[] }> {
-  const child = spawn(process.execPath, ['--import', noteLoads, script, ...args]);
+  const child = spawn(process.execPath, ['--import', NOTE_LOADS, script, ...args]);
   const [out, errorOutput] = await Promise.all([text(child.stdout), text(child.stderr)]);
   const urls = errorOutput.split('\n').filter((line) => line.startsWith('file:'));
   const place = (url: string): string =>

@@ -42,7 +42,7 @@ async function rotateUnderLoad(kv: Kv, plain: Kv, rotate: (round: number) => Pro
   const watching = (async () => {
     for await (const { kv: row } of watch.events()) {
       const key = Buffer.from(row?.key ?? []).toString();
-      seen.set(key, [...(seen.get(key) ?? []), Number(row?.text())]);
+      seen.getOrInsert(key, []).push(Number(row?.text()));
     }
   })();
   let isOver = false;

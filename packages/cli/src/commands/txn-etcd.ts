@@ -97,7 +97,7 @@ function bytesIn(entry: TxnEntry, name: string): Buffer | undefined {
 }
 
 function base64(bytes: Uint8Array = Buffer.alloc(0)): string {
-  return Buffer.from(bytes).toString('base64');
+  return bytes.toBase64();
 }
 
 /** The id of a lease as etcd writes it. */

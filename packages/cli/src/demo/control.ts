@@ -2,7 +2,7 @@
  * Lets other terminals control a running demo, through a socket in the demo's directory. Each request and answer is a
  * line of JSON. The socket also prevents a second demo in the same directory.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { chmod, rm } from 'node:fs/promises';
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,7 @@ const CONNECT_TIMEOUT_MS = 2000;
 
 /** The address of the socket for the demo in `dir`. */
 export function controlPath(dir: string): string {
-  const id = createHash('sha256').update(resolve(dir)).digest('hex').slice(0, 16);
+  const id = hash('sha256', resolve(dir)).slice(0, 16);
   if (process.platform === 'win32') return `\\\\.\\pipe\\kvorum-demo-${id}`;
   const path = join(dir, 'control');
   return Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX ? path : join(tmpdir(), `kvorum-demo-${id}`);

@@ -1,5 +1,4 @@
 /** Runs a demo, from the first checks until all nodes have stopped. */
-import { createDeferred } from '../deferred.js';
 import { CommandError } from '../command-error.js';
 import { exitCodes } from '../exit-codes.js';
 import { makeFolder, removeIfEmpty } from '../make-folder.js';
@@ -177,8 +176,8 @@ interface DemoStop {
 }
 
 function listenForSignals({ control, env }: Terminal): DemoStop {
-  const first = createDeferred<void>();
-  const second = createDeferred<void>();
+  const first = Promise.withResolvers<void>();
+  const second = Promise.withResolvers<void>();
   let firstMs: number | undefined;
   let isInterrupted = false;
   const onSignal = (): void => {

@@ -8,7 +8,6 @@ import { ClientError, type Lock } from '@kvorum/client';
 import { isDenial } from '@kvorum/client/internal/base/errors.js';
 import { showOnOneLine } from '../bytes-text.js';
 import { CommandError, wordsOf } from '../command-error.js';
-import { createDeferred } from '../deferred.js';
 import { exitCodes } from '../exit-codes.js';
 import type { Terminal } from '../terminal.js';
 import { type BackgroundStreams, CommandProcesses } from './command-processes.js';
@@ -80,7 +79,7 @@ export class LockedCommand {
   readonly #program: string;
   readonly #name: string;
   readonly #processes: CommandProcesses;
-  readonly #end = createDeferred<number | Error>();
+  readonly #end = Promise.withResolvers<number | Error>();
   readonly #reported = new Set<string>();
   /** The exit code of the first process, once it has ended. */
   #code: number | undefined;

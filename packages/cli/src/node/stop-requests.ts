@@ -1,5 +1,4 @@
 /** Handles requests to stop: the first signal lets open requests finish, the second stops at once. */
-import { createDeferred } from '../deferred.js';
 import { isStop } from './supervised.js';
 import type { ProcessControl } from '../terminal.js';
 
@@ -19,8 +18,8 @@ export interface StopRequests {
  * supervisor. It stops when the supervisor says so or has ended.
  */
 export function listenForStop(control: ProcessControl, isSupervised: boolean): StopRequests {
-  const first = createDeferred<string>();
-  const second = createDeferred<string>();
+  const first = Promise.withResolvers<string>();
+  const second = Promise.withResolvers<string>();
   const ended = new AbortController();
   void first.promise.then(() => ended.abort());
   let count = 0;

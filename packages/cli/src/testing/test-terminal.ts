@@ -1,6 +1,5 @@
 /** A terminal for tests, with the printed text and simulated signals. */
 import { PassThrough, Readable } from 'node:stream';
-import { createDeferred } from '../deferred.js';
 import type { Terminal } from '../terminal.js';
 
 export interface TestTerminal {
@@ -40,7 +39,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
     chunks.err += chunk.toString('utf8');
   });
   const signals = new Set<(signal: NodeJS.Signals) => void>();
-  const isListening = createDeferred<void>();
+  const isListening = Promise.withResolvers<void>();
   const parents = new Set<(message: unknown) => void>();
   const sent: unknown[] = [];
   const listen = <T>(set: Set<T>, run: T): (() => void) => {

@@ -115,7 +115,7 @@ function bytesIn(fields: Readonly<Record<string, unknown>>, name: 'key' | 'value
 /** For text from JSON, whose escapes can leave half of a character. */
 export function fromText(text: string, line: number): Buffer {
   const bytes = Buffer.from(text);
-  if (bytes.length === text.length || !/\p{Surrogate}/u.test(text)) return bytes;
+  if (text.isWellFormed()) return bytes;
   throw badInput(line, `${shown(text)} has half of a Unicode surrogate pair`);
 }
 

@@ -109,8 +109,7 @@ class EnvParser {
   }
 
   #doubt(kind: keyof typeof differences, name: string): void {
-    const names = this.doubts.get(kind) ?? [];
-    this.doubts.set(kind, names);
+    const names = this.doubts.getOrInsert(kind, []);
     if (names.length <= NAMES_SHOWN_MAX) names.push(names.length < NAMES_SHOWN_MAX ? shown(name) : '…');
   }
 }

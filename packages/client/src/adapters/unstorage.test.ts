@@ -106,10 +106,7 @@ test('a watch reports changes by others until it is ended', async (t) => {
   const driver = kvorumDriver({ url: kv.clientAddress, base: 'unstorage' });
   t.after(() => driver.dispose());
   const seen: string[] = [];
-  let notifyLast = (): void => undefined;
-  const last = new Promise<void>((resolve) => {
-    notifyLast = resolve;
-  });
+  const { promise: last, resolve: notifyLast } = Promise.withResolvers<void>();
   const unwatch = await driver.watch((event, key) => seen.push(`${event} ${key}`));
   await driver.watch((_, key) => key === 'last' && notifyLast());
   await kv.set('unstorage:a:b', '1');

@@ -12,7 +12,6 @@ const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true })
 
 /** Short text is encoded here if it is ASCII: calling the encoder costs as much as a few dozen characters. */
 const SHORT_TEXT = 64;
-const loneSurrogate = /\p{Surrogate}/u;
 const BLOCK_BYTES = 16_384;
 /** The unused end of the memory that values share. */
 let freeBlock = new Uint8Array(0);
@@ -36,7 +35,7 @@ export function toBytes(field: string, data: Bytes): Uint8Array {
  */
 function encode(field: string, text: string): Uint8Array {
   const bytes = encoder.encode(text);
-  if (bytes.length !== text.length && loneSurrogate.test(text)) {
+  if (bytes.length !== text.length && !text.isWellFormed()) {
     throw invalidArgument(field, `${field} has a lone surrogate, which can't be encoded as UTF-8`);
   }
   return bytes;
@@ -47,7 +46,7 @@ function encodeInBlock(text: string): Uint8Array | undefined {
   if (text.length <= SHORT_TEXT || text.length > BLOCK_BYTES / 8) return undefined;
   if (freeBlock.length < 3 * text.length) freeBlock = new Uint8Array(BLOCK_BYTES);
   const { written } = encoder.encodeInto(text, freeBlock);
-  if (written !== text.length && loneSurrogate.test(text)) return undefined;
+  if (written !== text.length && !text.isWellFormed()) return undefined;
   const bytes = freeBlock.subarray(0, written);
   freeBlock = freeBlock.subarray(written);
   return bytes;

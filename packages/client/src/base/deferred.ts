@@ -1,14 +1,11 @@
-/** A promise that is resolved from outside. If it rejects and nobody awaits it, nothing happens. */
+/** Like `Promise.withResolvers`, but if the promise rejects and nobody awaits it, nothing happens. */
 export class Deferred<T> {
   readonly promise: Promise<T>;
-  resolve: (value: T) => void = () => undefined;
-  reject: (error: unknown) => void = () => undefined;
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: unknown) => void;
 
   constructor() {
-    this.promise = new Promise((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
+    ({ promise: this.promise, resolve: this.resolve, reject: this.reject } = Promise.withResolvers<T>());
     this.promise.catch(() => undefined);
   }
 }

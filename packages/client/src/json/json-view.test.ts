@@ -52,10 +52,7 @@ test('an update that waits for its turn can be cancelled', async () => {
   const { clock } = cluster;
   const client = createClient(['a:1'], {}, cluster.deps);
   const signal = new AbortController();
-  let go = (): void => undefined;
-  const isGoing = new Promise<void>((resolve) => {
-    go = resolve;
-  });
+  const { promise: isGoing, resolve: go } = Promise.withResolvers<void>();
   const slow = client.json.update('n', () => isGoing.then(() => 1));
   const left = failure(client.json.update('n', () => 2, { signal: signal.signal }));
   const beganMs = clock.nowMs();

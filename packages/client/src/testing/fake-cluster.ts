@@ -117,7 +117,7 @@ export class FakeCluster implements Connections {
       const end = (error: Error): unknown => this.clock.schedule(this.latencyMs, () => reject(error));
       if (fate === 'silent') {
         const late = (): void => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown'));
-        this.#silent.set(address, [...(this.#silent.get(address) ?? []), this.clock.schedule(timeoutMs ?? 0, late)]);
+        this.#silent.getOrInsert(address, []).push(this.clock.schedule(timeoutMs ?? 0, late));
       } else if (fate === 'notSent') end(new Failed(UNAVAILABLE, 'refused', 'not_sent'));
       else if (fate === 'lost') end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       else if (fate === 'late') {

@@ -6,6 +6,7 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { backoffMs } from '../base/backoff.js';
 import type { Channel, ClientClock, ClientRandom, Scheduled } from '../base/deps.js';
 import { toCaller } from '../base/caller-line.js';
+import { Deferred } from '../base/deferred.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
@@ -79,9 +80,8 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   readonly #request: WatchRequest;
   readonly #signal: AbortSignal | undefined;
   readonly #batches: AsyncGenerator<WatchBatch<Value>, undefined, undefined>;
-  readonly #started: Promise<number>;
-  #onStarted: (fromRevision: number) => void = () => undefined;
-  #onNotStarted: (error: ClientError) => void = () => undefined;
+  /** The reader gets its error in any case. */
+  readonly #started = new Deferred<number>();
   /** The first batch, which is read at once. */
   #first: Promise<IteratorResult<WatchBatch<Value>, undefined>> | undefined;
   #server: WatchServer | undefined = undefined;
@@ -102,12 +102,6 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
       heldBytesMax: WATCH_HELD_BYTES_MAX,
     };
     this.#signal = options.signal;
-    this.#started = new Promise((resolve, reject) => {
-      this.#onStarted = resolve;
-      this.#onNotStarted = reject;
-    });
-    // The reader gets the error in any case.
-    this.#started.catch(() => undefined);
     if (this.#signal?.aborted === true) this.#onAbort();
     else this.#signal?.addEventListener('abort', this.#onAbort);
     this.#batches = this.#run(options.fromRevision ?? 0, options.cursor);
@@ -130,7 +124,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
    * as reading the watch. In a watch of several slots, the number means nothing.
    */
   started(): Promise<number> {
-    return toCaller(this.#started);
+    return toCaller(this.#started.promise);
   }
 
   /** Waits for the next batch, as `for await` does. */
@@ -207,11 +201,11 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
         ({ state, outputs } = stepWatch(state, news, this.#options));
       }
     } catch (error) {
-      if (error instanceof ClientError) this.#onNotStarted(error);
+      if (error instanceof ClientError) this.#started.reject(error);
       throw error;
     } finally {
       this.#release();
-      this.#onNotStarted(new ClientError('CANCELLED', 'the watch was closed'));
+      this.#started.reject(new ClientError('CANCELLED', 'the watch was closed'));
     }
   }
 
@@ -229,7 +223,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   #perform(output: Exclude<Output, { kind: 'deliver' | 'pause' | 'open' }>): void {
     switch (output.kind) {
       case 'started':
-        this.#onStarted(output.fromRevision);
+        this.#started.resolve(output.fromRevision);
         return;
       case 'leave':
         this.#leave();

@@ -144,9 +144,7 @@ export class Metadata {
 
 /** Encodes bytes as base64 without padding, as the specification prefers. */
 export function encodeBinary(bytes: Uint8Array): string {
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
-  const padding = text.indexOf('=');
-  return padding === -1 ? text : text.slice(0, padding);
+  return bytes.toBase64({ omitPadding: true });
 }
 
 /** Decodes base64 with or without padding. Throws GrpcError INTERNAL if it is invalid. */

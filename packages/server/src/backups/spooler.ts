@@ -104,7 +104,7 @@ class StoredChunks {
       const roomBytes = (await roomIn(folder)) - chunk.length;
       if (this.#fileBytes + chunk.length > roomBytes) return `too little free space in ${folder}`;
       if (this.#file === undefined) {
-        this.#file = await disk.open(`${folder}/.kvorum-${Buffer.from(random.bytes(16)).toString('hex')}`, 'create');
+        this.#file = await disk.open(`${folder}/.kvorum-${random.bytes(16).toHex()}`, 'create');
         await disk.remove(this.#file.path);
       }
       await this.#file.write(this.#fileBytes, chunk);

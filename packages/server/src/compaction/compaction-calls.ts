@@ -155,8 +155,7 @@ export class CompactionCalls {
   /** None after {@link HELD_MS_MAX}. */
   #holdOfSilent(nodeId: number): readonly Hold[] {
     const { clock, unconnectedMs } = this.#deps;
-    const sinceMs = this.#silentSinceMs.get(nodeId) ?? clock.nowMs();
-    this.#silentSinceMs.set(nodeId, sinceMs);
+    const sinceMs = this.#silentSinceMs.getOrInsertComputed(nodeId, () => clock.nowMs());
     const silentMs = clock.nowMs() - sinceMs;
     const isIdle = Math.max(silentMs, unconnectedMs(nodeId)) >= MOVING_MS;
     return silentMs < HELD_MS_MAX ? [{ kind: 'node', from: 0, isIdle }] : [];

@@ -27,14 +27,8 @@ test('a list that does not open in time is given up, and releases its revision a
   );
   t.after(() => client.close());
   await client.set('a', '1');
-  let open: () => void = () => undefined;
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
-  let read: () => void = () => undefined;
-  const isRead = new Promise<void>((resolve) => {
-    read = resolve;
-  });
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
+  const { promise: isRead, resolve: read } = Promise.withResolvers<void>();
   node.gate = (operation) => {
     if (operation === 'page') read();
     return operation === 'list' ? opened : undefined;

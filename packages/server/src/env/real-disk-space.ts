@@ -51,8 +51,7 @@ export async function askedBlockBytes(
   { blocks, bsize }: Pick<StatsFs, 'blocks' | 'bsize'>,
   ask = askDf,
 ): Promise<number> {
-  const asked = known.get(path) ?? ask(path).then((printed) => blockBytesOf(printed, blocks));
-  known.set(path, asked);
+  const asked = known.getOrInsertComputed(path, () => ask(path).then((printed) => blockBytesOf(printed, blocks)));
   const bytes = await asked;
   if (bytes === undefined) known.delete(path);
   return bytes ?? bsize;

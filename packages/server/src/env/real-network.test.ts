@@ -13,8 +13,7 @@ const LOOPBACK = { host: '127.0.0.1', port: 0 };
 function collect(connection: Connection) {
   const chunks: Uint8Array[] = [];
   let onBytes = () => {};
-  let onClose = (_error: NetworkError | undefined) => {};
-  const closed = new Promise<NetworkError | undefined>((resolve) => (onClose = resolve));
+  const { promise: closed, resolve: onClose } = Promise.withResolvers<NetworkError | undefined>();
   const handler: ConnectionHandler = {
     onData(chunk) {
       chunks.push(Uint8Array.from(chunk));
@@ -34,8 +33,7 @@ function collect(connection: Connection) {
 }
 
 async function connectPair() {
-  let accept = (_connection: Connection) => {};
-  const accepted = new Promise<Connection>((resolve) => (accept = resolve));
+  const { promise: accepted, resolve: accept } = Promise.withResolvers<Connection>();
   const listener = await env.network.listen(LOOPBACK, (connection) => accept(connection));
   const client = await env.network.connect(listener.address, 1000);
   return { listener, client, server: await accepted };

@@ -1,5 +1,5 @@
 /** Signs and sends requests to S3-compatible storage. It follows no redirect. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { request as plainRequest, type IncomingMessage } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -57,8 +57,8 @@ export interface S3Request {
 
 export function bodyOf(text: string): Body {
   const bytes = Buffer.from(text);
-  const md5 = createHash('md5').update(bytes).digest('base64');
-  return { bytes, md5, sha256: createHash('sha256').update(bytes).digest('hex') };
+  const md5 = hash('md5', bytes, 'base64');
+  return { bytes, md5, sha256: hash('sha256', bytes) };
 }
 
 export class S3Requests {

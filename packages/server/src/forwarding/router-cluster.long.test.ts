@@ -343,8 +343,7 @@ test('lists and fragmented watches go on where they were when their replica dies
   const watch = await rig.drive(kv.watch({ fragment: true, prevKv: true }));
   const deletes = [{ kind: 'delete', key, rangeEnd: bytes('l') }] as const;
   await rig.drive(kv.txn({ compares: [], success: deletes, failure: [] }));
-  let onKilled = (): void => undefined;
-  const killed = new Promise<void>((resolve) => (onKilled = resolve));
+  const { promise: killed, resolve: onKilled } = Promise.withResolvers<void>();
   const readList = async ({ pages, nextKey }: Kv.Listing) => {
     const keys: string[] = [];
     for await (const page of pages) await killed.then(() => keys.push(...page.map((row) => text(row.key))));

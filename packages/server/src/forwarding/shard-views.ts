@@ -59,8 +59,7 @@ export class ShardViews {
         const timer = clock.setTimer(Math.max(0, waitMs), () => resolve(false));
         const open = new Set(nodeIds);
         for (const nodeId of open) {
-          const answer = answers.get(nodeId) ?? this.#ask(nodeId, all).then(take);
-          answers.set(nodeId, answer);
+          const answer = answers.getOrInsertComputed(nodeId, () => this.#ask(nodeId, all).then(take));
           void answer.then(() => {
             open.delete(nodeId);
             if (open.size > 0 && all.rows.some(isLacking)) return;

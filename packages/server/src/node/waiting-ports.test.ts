@@ -32,20 +32,11 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
   ignorePauses(context);
   const [seed = 0, client = 0, ops = 0] = await freePorts(3);
   const ended = new AbortController();
-  let say: () => void = () => undefined;
-  const isSaid = new Promise<void>((resolve) => {
-    say = resolve;
-  });
+  const { promise: isSaid, resolve: say } = Promise.withResolvers<void>();
   const log = { ...silentLog, info: (line: string) => (line.includes('refuses connections') ? say() : undefined) };
   // The node has joined, and opens its data slowly.
-  let isOpening: () => void = () => undefined;
-  const opening = new Promise<void>((resolve) => {
-    isOpening = resolve;
-  });
-  let open: () => void = () => undefined;
-  const mayOpen = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opening, resolve: isOpening } = Promise.withResolvers<void>();
+  const { promise: mayOpen, resolve: open } = Promise.withResolvers<void>();
   const slowStores: StoreKind = {
     ...lmdbStoreKind,
     open: async (path) => {

@@ -63,11 +63,6 @@ export function copies({ present }: DraftShard, { nodeId }: DraftNode): number {
 }
 
 export function byZone(nodes: readonly DraftNode[]): ReadonlyMap<string, readonly DraftNode[]> {
-  const zones = new Map<string, DraftNode[]>();
-  for (const node of nodes) {
-    const neighbors = zones.get(node.zone);
-    if (neighbors === undefined) zones.set(node.zone, [node]);
-    else neighbors.push(node);
-  }
+  const zones = Map.groupBy(nodes, ({ zone }) => zone);
   return zones;
 }

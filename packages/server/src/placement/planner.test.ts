@@ -32,9 +32,7 @@ function countsOf(nodeIds: readonly number[]): (nodeId: number) => number {
 }
 
 function groups<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {
-  const byKey = new Map<string, T[]>();
-  for (const item of items) byKey.set(keyOf(item), [...(byKey.get(keyOf(item)) ?? []), item]);
-  return [...byKey.values()];
+  return [...Map.groupBy(items, keyOf).values()];
 }
 
 const spread = (values: readonly number[]): number => Math.max(...values) - Math.min(...values);

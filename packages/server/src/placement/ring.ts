@@ -20,12 +20,9 @@ export class Ring {
   }
 
   #pointsOf(nodeId: number): readonly number[] {
-    let points = this.#points.get(nodeId);
-    if (points === undefined) {
-      points = Array.from({ length: POINTS_PER_NODE }, (_, at) => hash(nodeId, at)).sort((a, b) => a - b);
-      this.#points.set(nodeId, points);
-    }
-    return points;
+    return this.#points.getOrInsertComputed(nodeId, () =>
+      Array.from({ length: POINTS_PER_NODE }, (_, at) => hash(nodeId, at)).sort((a, b) => a - b),
+    );
   }
 }
 

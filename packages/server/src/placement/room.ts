@@ -135,7 +135,7 @@ export class Room {
         const stays = row.wanted.includes(nodeId);
         if (stays && this.isKnown && !isNeeded()) continue;
         if (stays) afterMoves.add(nodeId, row, -1);
-        givers.set(row.id, [...(givers.get(row.id) ?? []), nodeId]);
+        givers.getOrInsert(row.id, []).push(nodeId);
       }
     }
     return givers;

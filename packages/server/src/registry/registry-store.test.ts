@@ -209,8 +209,8 @@ test('whoever admits nodes, however often and in whatever order, each data direc
       const given = new Map<number, Set<string>>();
       const answers = new Map<string, Set<number>>();
       const note = ({ nodeId, incarnation: of }: Pick<NodeRow, 'nodeId' | 'incarnation'>): void => {
-        given.set(nodeId, (given.get(nodeId) ?? new Set()).add(of));
-        answers.set(of, (answers.get(of) ?? new Set()).add(nodeId));
+        given.getOrInsert(nodeId, new Set()).add(of);
+        answers.getOrInsert(of, new Set()).add(nodeId);
       };
       const one = async (of: number, at: number): Promise<void> => {
         const wanted = below(random, 3) === 0 ? { nodeId: 2 + below(random, 8) } : {};

@@ -77,10 +77,9 @@ export class Confirmations {
   #askShared(member: Member, timeoutMs: number): Promise<Confirmation | undefined> {
     const { nodeId } = member;
     const question = { revision: this.#local.applied.revision, mustSave: false };
-    const running =
-      this.#running.get(nodeId) ?? this.#ask(member, question, timeoutMs).finally(() => this.#running.delete(nodeId));
-    this.#running.set(nodeId, running);
-    return running;
+    return this.#running.getOrInsertComputed(nodeId, () =>
+      this.#ask(member, question, timeoutMs).finally(() => this.#running.delete(nodeId)),
+    );
   }
 
   async #ask({ nodeId, incarnation }: Member, question: Question, timeoutMs: number) {

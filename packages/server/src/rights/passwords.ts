@@ -167,7 +167,7 @@ export class Passwords {
   }
 
   #asGuess(name: string, id: string, result: Promise<boolean>): Promise<boolean> {
-    this.#guesses.set(name, (this.#guesses.get(name) ?? new Set<string>()).add(id));
+    this.#guesses.getOrInsert(name, new Set()).add(id);
     return result.finally(() => {
       const guesses = this.#guesses.get(name);
       guesses?.delete(id);

@@ -19,12 +19,10 @@ export interface GrantedRanges {
 }
 
 export function permissionsOf(roles: readonly Role[]): Permissions {
-  const byKeyspace = new Map<number, Grant[]>();
-  for (const grant of roles.flatMap(({ grants }) => grants)) {
-    const grants = byKeyspace.get(grant.keyspaceId) ?? [];
-    grants.push(grant);
-    byKeyspace.set(grant.keyspaceId, grants);
-  }
+  const byKeyspace = Map.groupBy(
+    roles.flatMap(({ grants }) => grants),
+    ({ keyspaceId }) => keyspaceId,
+  );
   return {
     roles,
     isRoot: roles.some(({ name }) => name === ROOT),

@@ -15,7 +15,7 @@
  * | `receipts/NODE_ID` | the id of the last change that this node made (`rights-writer.ts`) |
  */
 import { Buffer } from 'node:buffer';
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { boolean, count, type Field, list, object, oneOf, optional, text } from '../registry/json-fields.js';
 import { RIGHTS_PREFIX } from '../registry/registry-shard.js';
@@ -68,7 +68,7 @@ export function rowKey(key: string): Uint8Array {
 }
 
 export function headPut(isEnabled: boolean, signingKey: Uint8Array): RowPut {
-  return [HEAD_KEY, { isEnabled, signingKey: base64(signingKey) }];
+  return [HEAD_KEY, { isEnabled, signingKey: signingKey.toBase64() }];
 }
 
 export function userPut({ name, id, passwordHash, passwordNumber }: Omit<User, 'roles'>): RowPut {
@@ -87,13 +87,13 @@ export function grantKey(role: string, grant: GrantRange): string {
   const { keyspaceId, start, end } = grant;
   const known = digests.get(grant);
   if (known !== undefined) return `grants/${escapeName(role)}/${known}`;
-  const range = JSON.stringify([keyspaceId, base64(start), end && base64(end)]);
-  return `grants/${escapeName(role)}/${createHash('sha256').update(range).digest('hex').slice(0, 32)}`;
+  const range = JSON.stringify([keyspaceId, start.toBase64(), end?.toBase64()]);
+  return `grants/${escapeName(role)}/${hash('sha256', range).slice(0, 32)}`;
 }
 
 export function grantPut(role: string, grant: Grant): RowPut {
   const { keyspace, keyspaceId, start, end, permission } = grant;
-  return [grantKey(role, grant), { keyspace, keyspaceId, start: base64(start), end: end && base64(end), permission }];
+  return [grantKey(role, grant), { keyspace, keyspaceId, start: start.toBase64(), end: end?.toBase64(), permission }];
 }
 
 export function tokenPut({ userId, hash, name, createdMs, expiresAtMs }: NamedToken): RowPut {
@@ -184,8 +184,8 @@ export function withRows(
   for (const [name, digest, row] of table('grants/', grantRow)) {
     const role = roles.map.get(name);
     if (role === undefined) continue;
-    const own = grants.get(role) ?? new Map(role.grants.map((grant) => [digests.get(grant) ?? '', grant]));
-    grants.set(role, own);
+    const byDigest = () => new Map(role.grants.map((grant) => [digests.get(grant) ?? '', grant]));
+    const own = grants.getOrInsertComputed(role, byDigest);
     if (row === undefined) own.delete(digest);
     else {
       const grant = { ...row, start: bytesOf(row.start), end: row.end === undefined ? undefined : bytesOf(row.end) };
@@ -226,10 +226,6 @@ class Draft<Key, Value> {
     if (value === undefined) this.#copy.delete(key);
     else this.#copy.set(key, value);
   }
-}
-
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('base64');
 }
 
 function bytesOf(encoded: string): Uint8Array {

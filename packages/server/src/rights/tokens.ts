@@ -7,7 +7,7 @@
  * sign-out ends them (`sign-outs.ts`).
  */
 import { Buffer } from 'node:buffer';
-import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { createHmac, hash, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../env/env.js';
 import type { NamedToken, Rights, User } from './rights.js';
 
@@ -43,7 +43,7 @@ export function renewableOf(token: string): RenewableToken | undefined {
 }
 
 export function newSignInId(wallMs: number, random: Random): string {
-  return `${wallMs}-${Buffer.from(random.bytes(SIGN_IN_ID_BYTES)).toString('hex')}`;
+  return `${wallMs}-${random.bytes(SIGN_IN_ID_BYTES).toHex()}`;
 }
 
 export function signInToken(key: Uint8Array, { user, named, expiresAtMs, isRenewable, id }: SignIn): string {
@@ -87,7 +87,7 @@ export function namedToken(random: Random): string {
 }
 
 export function hashOfToken(token: string): string {
-  return createHash('sha256').update(token).digest('hex');
+  return hash('sha256', token);
 }
 
 /** Covers the salted hash, so that a new password also locks out whoever has the key, such as from an old disk. */

@@ -73,10 +73,9 @@ export class AdmittedRuns {
       return Promise.resolve(undefined);
     }
     const key = `${nodeId} ${runId}`;
-    const asking =
-      this.#asking.get(key) ?? this.#ask(run, registered, isRoutine).finally(() => this.#asking.delete(key));
-    this.#asking.set(key, asking);
-    return asking;
+    return this.#asking.getOrInsertComputed(key, () =>
+      this.#ask(run, registered, isRoutine).finally(() => this.#asking.delete(key)),
+    );
   }
 
   /** Undefined unless the last check of this process has refused it. */

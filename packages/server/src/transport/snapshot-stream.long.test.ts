@@ -160,8 +160,7 @@ test('the source is read no faster than the receiver reads', async () => {
   async function* source(): AsyncGenerator<Uint8Array> {
     for (; produced < 2000; produced += 1) yield new Uint8Array(100_000);
   }
-  let go = () => {};
-  const gate = new Promise<void>((resolve) => (go = resolve));
+  const { promise: gate, resolve: go } = Promise.withResolvers<void>();
   two.handler.snapshotReader = async (incoming) => {
     await gate;
     return (await collect(incoming)).length === 200_000_000;
@@ -210,8 +209,7 @@ test('a snapshot that was cancelled before it began is not sent', async () => {
 test('a lost connection fails on both sides; the receiver never takes a part for the whole', async () => {
   const [one, two] = await pair();
   let failure: unknown;
-  let started = () => {};
-  const isStarted = new Promise<void>((resolve) => (started = resolve));
+  const { promise: isStarted, resolve: started } = Promise.withResolvers<void>();
   two.handler.snapshotReader = async (incoming) => {
     started();
     try {
@@ -263,8 +261,7 @@ test('a flipped bit, or a missing chunk, fails on both sides', async () => {
 test('a failing source fails on both sides', async () => {
   const [one, two] = await pair();
   let failure: unknown;
-  let started = () => {};
-  const isStarted = new Promise<void>((resolve) => (started = resolve));
+  const { promise: isStarted, resolve: started } = Promise.withResolvers<void>();
   two.handler.snapshotReader = async (incoming) => {
     started();
     await collect(incoming).catch((error: unknown) => (failure = error));
@@ -291,8 +288,7 @@ test('a failing receiver, or one that reports success before it has read everyth
 
 test('the number of snapshots sent and received at a time is limited', async () => {
   const [one, two] = await pair({ snapshotsMax: 1 });
-  let go = () => {};
-  const gate = new Promise<void>((resolve) => (go = resolve));
+  const { promise: gate, resolve: go } = Promise.withResolvers<void>();
   two.handler.snapshotReader = async (incoming) => {
     await gate;
     await collect(incoming);

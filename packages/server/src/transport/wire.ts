@@ -115,9 +115,7 @@ export class ByteReader {
 
   /** `length` bytes as hex digits. */
   hex(length: number): string {
-    let text = '';
-    for (const byte of this.bytes(length)) text += byte.toString(16).padStart(2, '0');
-    return text;
+    return this.bytes(length).toHex();
   }
 
   /** A reader of the next `length` bytes, which this one skips. */

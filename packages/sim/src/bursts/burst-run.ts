@@ -167,8 +167,7 @@ export class BurstRun {
 
   async #countCalls(node: Server): Promise<void> {
     const text = await node.metricsText();
-    const counted = this.#counted.get(node) ?? new Tally();
-    this.#counted.set(node, counted);
+    const counted = this.#counted.getOrInsertComputed(node, () => new Tally());
     for (const [name, metric] of Object.entries(gateMetrics)) {
       const more = Number(new RegExp(`^${metric} (\\d+)`, 'm').exec(text)?.[1] ?? 0) - counted.count(name);
       this.#counts.add(name, more);

@@ -99,11 +99,6 @@ export class CommittedEntries {
   }
 
   #of(shard: number): Committed {
-    let committed = this.#shards.get(shard);
-    if (committed === undefined) {
-      committed = { terms: new Map(), seenInTerm: new Map(), last: 0 };
-      this.#shards.set(shard, committed);
-    }
-    return committed;
+    return this.#shards.getOrInsertComputed(shard, () => ({ terms: new Map(), seenInTerm: new Map(), last: 0 }));
   }
 }

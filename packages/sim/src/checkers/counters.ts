@@ -46,9 +46,7 @@ export function checkCounters(
   for (const operation of operations) {
     const { request } = operation;
     if (request.kind !== 'increment') continue;
-    const increments = byKey.get(request.key) ?? [];
-    byKey.set(request.key, increments);
-    increments.push({ operation, request });
+    byKey.getOrInsert(request.key, []).push({ operation, request });
   }
   const newestAt = newestAnswered(operations, ({ answeredAt }) => answeredAt);
   const events = watches.flatMap(({ steps }) => steps.flatMap((step) => (step.kind === 'batch' ? step.events : [])));
@@ -73,8 +71,7 @@ function valuesOf(
   const known = new Map([[1, 0]]);
   const acknowledged = new Map<number, Increment>();
   const learn = (revision: number, value: number): void => {
-    const before = known.get(revision) ?? value;
-    known.set(revision, before);
+    const before = known.getOrInsert(revision, value);
     if (before !== value) report(`${key} is told to be ${before} and ${value} at revision ${revision}`);
   };
   for (const increment of increments) {

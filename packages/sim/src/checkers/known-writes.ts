@@ -89,9 +89,7 @@ export class KnownWrites {
     const known = this.#byRevision.get(write.revision);
     if (known === undefined) {
       this.#byRevision.set(write.revision, write);
-      const ofKey = this.#byKey.get(write.key);
-      if (ofKey === undefined) this.#byKey.set(write.key, [write]);
-      else ofKey.push(write);
+      this.#byKey.getOrInsert(write.key, []).push(write);
       return;
     }
     if (known.key === write.key && known.value === write.value) return;

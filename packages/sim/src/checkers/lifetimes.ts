@@ -22,9 +22,7 @@ export function checkLifetimes(lifetimes: Lifetimes, report: Report): number {
     const { request } = operation;
     if (!('key' in request)) checkLease(operation, bounds, report);
     else {
-      const life = keys.get(request.key) ?? new KeyLife(request.key, bounds, report);
-      keys.set(request.key, life);
-      life.next(operation);
+      keys.getOrInsertComputed(request.key, () => new KeyLife(request.key, bounds, report)).next(operation);
     }
   }
   const watched = new WatchedEnds(watches, bounds, report);
@@ -161,8 +159,7 @@ class WatchedEnds {
 
   #add(event: SeenEvent, receivedMs: number): void {
     if (event.value !== undefined) return;
-    const ends = this.#byKey.get(event.key) ?? new Map<number, WatchedEnd>();
-    this.#byKey.set(event.key, ends);
+    const ends = this.#byKey.getOrInsert(event.key, new Map());
     if (receivedMs < (ends.get(event.revision)?.receivedMs ?? Number.POSITIVE_INFINITY))
       ends.set(event.revision, { ...event, receivedMs });
   }
@@ -177,8 +174,7 @@ class WatchedEnds {
     if (why !== undefined) this.#report(`${key} was told as expired at revision ${revision}: ${why}`);
     if (typeof version.life === 'string' || !('lease' in version.life)) return;
     const { lease } = version.life;
-    const first = this.#leaseEnds.get(lease) ?? end;
-    this.#leaseEnds.set(lease, first);
+    const first = this.#leaseEnds.getOrInsert(lease, end);
     if (first.revision !== revision)
       this.#report(
         `${first.key} and ${key} of lease ${lease} ended apart, at revisions ${first.revision} and ${revision}`,

@@ -127,9 +127,7 @@ class Translation {
 
   #push(key: string, operation: Operation, input: KeyInput, output: KeyOutput | undefined): void {
     const { id, request, invokedAt, answeredAt } = operation;
-    const ofKey = this.#byKey.get(key) ?? [];
-    this.#byKey.set(key, ofKey);
-    ofKey.push({
+    this.#byKey.getOrInsert(key, []).push({
       process: `operation ${id} (${request.kind})`,
       input,
       output,

@@ -35,8 +35,7 @@ export class NodeIdentities {
       const other = `${this.#cluster.directory} is in cluster ${this.#cluster.clusterId}`;
       this.#reportCluster(`${directory} is in cluster ${clusterId}, ${other}`);
     }
-    const owner = this.#directories.get(nodeId) ?? directory;
-    this.#directories.set(nodeId, owner);
+    const owner = this.#directories.getOrInsert(nodeId, directory);
     if (owner !== directory) this.#reportId(`${directory} takes part as node ${nodeId}, which is ${owner}`);
   }
 }

@@ -40,8 +40,7 @@ export class QueueWrites {
     const key = decodeUtf8(bytes);
     if (key.startsWith(`${this.#prefix}marks/`) && lease !== 0n) {
       const token = decodeUtf8(value);
-      const first = this.takes.get(token) ?? modRevision;
-      this.takes.set(token, first);
+      const first = this.takes.getOrInsert(token, modRevision);
       if (version > 1) this.#violate('one holder', `${key} was written at revision ${modRevision}, though it existed`);
       if (first !== modRevision)
         this.#violate('takes happen once', `take ${token} got jobs at revisions ${first} and ${modRevision}`);

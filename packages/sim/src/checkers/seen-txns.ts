@@ -74,8 +74,7 @@ export class SeenTxns {
     const { id, answer } = writer;
     this.#seenOf.set(modRevision, key);
     if (answer.kind === 'refused') this.#report(`${what}, which operation ${id} was told not to have written`);
-    const known = this.#revisions.get(id) ?? modRevision;
-    this.#revisions.set(id, known);
+    const known = this.#revisions.getOrInsert(id, modRevision);
     const isRepeated = known !== modRevision || (key.startsWith(RECEIPTS) && version > 1);
     if (isRepeated) this.#report(`operation ${id} was carried out twice, at revisions ${known} and ${modRevision}`);
   }

@@ -23,9 +23,7 @@ export class SlotHistories {
 
   add(change: SeenEvent): void {
     const slot = slotOfText(change.key);
-    const changes = this.bySlot.get(slot) ?? [];
-    changes.push(change);
-    this.bySlot.set(slot, changes);
+    this.bySlot.getOrInsert(slot, []).push(change);
   }
 
   of(key: string): readonly SeenEvent[] {

@@ -58,8 +58,6 @@ export class TxnModel {
   }
 
   #near(key: string): Map<string, SeenKey> {
-    const rows = this.#rows.get(key.charAt(0)) ?? new Map<string, SeenKey>();
-    this.#rows.set(key.charAt(0), rows);
-    return rows;
+    return this.#rows.getOrInsert(key.charAt(0), new Map());
   }
 }

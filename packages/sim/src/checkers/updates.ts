@@ -13,9 +13,7 @@ export function checkUpdates(operations: readonly Operation[], final: FinalState
   for (const operation of operations) {
     const { id, request, answer } = operation;
     if (request.kind !== 'update') continue;
-    const updates = byKey.get(request.key) ?? [];
-    byKey.set(request.key, updates);
-    updates.push(operation);
+    byKey.getOrInsert(request.key, []).push(operation);
     if (answer.kind === 'updated' && !answer.value.endsWith(request.element))
       report(`operation ${id} appended ${request.element} and was told ${answer.value}`);
   }

@@ -96,8 +96,7 @@ function compare(name: string, event: SeenEvent, reported: Map<string, SeenEvent
 function checkOnce(name: string, { key, value, revision }: SeenEvent, puts: Map<string, number>, report: Report): void {
   if (value === undefined) return;
   const put = `${key} ${value}`;
-  const known = puts.get(put) ?? revision;
-  puts.set(put, known);
+  const known = puts.getOrInsert(put, revision);
   if (known !== revision)
     report(`${name} was told at revision ${revision} of ${key} = ${value.slice(0, 60)}, written at ${known} before`);
 }

@@ -162,8 +162,7 @@ export class OrderProgram {
   }
 
   #note<Call extends KeyWrite | KeyRead>(key: string, call: Call): Call {
-    const calls = this.calls.get(key) ?? [];
-    this.calls.set(key, calls);
+    const calls = this.calls.getOrInsert(key, []);
     const noted: KeyWrite | KeyRead = call;
     calls.push(Object.assign(noted, { name: `call ${this.made} (${call.kind})` }));
     this.#deps.cluster.log.add(this.#host.name, `call ${this.made}: ${call.kind} ${key}`);

@@ -219,7 +219,7 @@ export class OrderRun {
           for (const event of events) {
             const [key, revision] = [event.keyText(), event.revision];
             const value = event.type === 'delete' ? undefined : Number(event.kv.text());
-            histories.set(key, [...(histories.get(key) ?? []), { revision, value }]);
+            histories.getOrInsert(key, []).push({ revision, value });
           }
           if (events.some(({ revision }) => revision >= end.revision)) break;
         }

@@ -52,7 +52,7 @@ export class ShardObserver {
     };
     if (!isPlaced(shard)) return;
     this.#look(shard);
-    this.#replicas.set(shard, (this.#replicas.get(shard) ?? new Map()).set(nodeId, replica));
+    this.#replicas.getOrInsert(shard, new Map()).set(nodeId, replica);
     this.#look(shard);
     if (this.#deleted.delete(`${shard} ${nodeId}`)) this.#deps.counts.add('replicas that returned');
   }

@@ -2,7 +2,7 @@
  * Adds the bugs of `bugs.ts` to the modules as they are loaded, each behind a switch that {@link withBug} turns on.
  * Must be called before the rest of the program is imported, so the caller imports it with `import()`.
  */
-import { register } from 'node:module';
+import { type LoadHookSync, registerHooks } from 'node:module';
 import type { Change } from './bug.js';
 import { bugs } from './bugs.js';
 
@@ -24,8 +24,17 @@ const world: Planted = globalThis;
 export function plantBugs(): void {
   if (world.kvorumBugFiles !== undefined) return;
   world.kvorumBugFiles = new Set();
-  register('./plant-hooks.js', import.meta.url);
+  registerHooks({ load });
 }
+
+const load: LoadHookSync = (url, context, nextLoad) => {
+  const loaded = nextLoad(url, context);
+  const [, name, path] = /\/packages\/(\w+)\/dist\/(.*)\.js$/.exec(url) ?? [];
+  const file = `${name}/src/${path}.ts`;
+  if (!isBuggy(file)) return loaded;
+  const { source } = loaded;
+  return { ...loaded, source: withBugs(typeof source === 'string' ? source : new TextDecoder().decode(source), file) };
+};
 
 /** Calls `run` while the whole program has the bug, if one is given, and returns its result. */
 export async function withBug<Result>(
@@ -56,7 +65,7 @@ export function withBugs(source: string, file: string): string {
   return `${text}\nglobalThis.kvorumBugFiles.add('${file}');\n`;
 }
 
-export function isBuggy(file: string): boolean {
+function isBuggy(file: string): boolean {
   return [...known.values()].some(({ changes }) => changes.some((change) => change.file === file));
 }
 

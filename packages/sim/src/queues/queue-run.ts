@@ -264,8 +264,7 @@ export class QueueRun {
       for (const { shard, machine, isServing } of shards?.all ?? []) {
         if (shard === 0 || machine === undefined || machine.isApplying) continue;
         const place = `shard ${shard} at index ${machine.appliedIndex}`;
-        const revision = this.#revisions.get(place) ?? machine.currentRevision;
-        this.#revisions.set(place, revision);
+        const revision = this.#revisions.getOrInsert(place, machine.currentRevision);
         if (isServing && revision === machine.currentRevision)
           this.#writes.look(shard, machine, (record) => {
             this.#second.history.add(record);

@@ -69,7 +69,5 @@ function recall<Value>(remembered: Remembered<Value>, owner: object, key: string
 }
 
 function mapOf<Value>(remembered: Remembered<Value>, owner: object): Map<string, Value> {
-  const queues = remembered.get(owner) ?? new Map<string, Value>();
-  remembered.set(owner, queues);
-  return queues;
+  return remembered.getOrInsertComputed(owner, () => new Map());
 }

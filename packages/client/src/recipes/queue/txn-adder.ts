@@ -75,8 +75,7 @@ export class TxnAdder {
   #end({ priority, group }: JobSettings, { deadline, closer }: Caller): Promise<End> {
     const kind = `${group === undefined ? priority : 'groups'} ${deadline.leftMs === undefined}`;
     const read = group === undefined ? (call: Parameters<typeof readEnd>[0]) => readEnd(call, priority) : readGroupEnd;
-    const reads = this.#reads.get(kind) ?? new Batcher((calls) => this.#readFor(calls, read));
-    this.#reads.set(kind, reads);
+    const reads = this.#reads.getOrInsertComputed(kind, () => new Batcher((calls) => this.#readFor(calls, read)));
     const call = new WaitingCall<End>(this.#deps, deadline, closer);
     reads.push(call);
     return call.result;
@@ -95,8 +94,7 @@ export class TxnAdder {
 
   /** A first job with an id may be a duplicate. Those behind it could then be parked in a group without a head. */
   #isFirstOfGroup({ branch }: TxnBuilder, group: string, { id }: NewJob): boolean {
-    const groups = groupsOfBranches.get(branch) ?? new Map<string, boolean>();
-    groupsOfBranches.set(branch, groups);
+    const groups = groupsOfBranches.getOrInsert(branch, new Map());
     const key = JSON.stringify([this.#deps.prefix.prefix('').join(), this.#name, group]);
     const firstHasId = groups.get(key);
     if (firstHasId === undefined) groups.set(key, id !== undefined);

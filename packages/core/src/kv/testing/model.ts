@@ -79,6 +79,6 @@ export class Model {
   }
 
   #push(key: string, version: ModelVersion): void {
-    this.#histories.set(key, [...(this.#histories.get(key) ?? []), version]);
+    this.#histories.getOrInsert(key, []).push(version);
   }
 }

@@ -71,10 +71,8 @@ function readScalar(reader: ProtoReader, type: Exclude<FieldType, MessageType>):
       return String(reader.bool());
     case 'string':
       return JSON.stringify(reader.string());
-    case 'bytes': {
-      const { buffer, byteOffset, length } = reader.bytes();
-      return `"${Buffer.from(buffer, byteOffset, length).toString('base64')}"`;
-    }
+    case 'bytes':
+      return `"${reader.bytes().toBase64()}"`;
     case 'enum': {
       const number = reader.int32();
       return JSON.stringify(type.names.get(number) ?? number);

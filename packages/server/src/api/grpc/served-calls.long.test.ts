@@ -147,10 +147,7 @@ test('responses are made only as fast as the client reads them', async (t) => {
 });
 
 test('a client can send only as fast as the method reads, and waiting requests keep their bytes', async (t) => {
-  let read = (): void => undefined;
-  const mayRead = new Promise<void>((resolve) => {
-    read = resolve;
-  });
+  const { promise: mayRead, resolve: read } = Promise.withResolvers<void>();
   const { open, settled } = await start(t, async function* (requests) {
     await mayRead;
     for await (const { key } of requests) yield { key };

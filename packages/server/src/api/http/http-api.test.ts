@@ -9,10 +9,7 @@ import { createTestApi, readToEnd, readUntil, startTestApi } from './testing/tes
 
 /** A promise with the function that resolves it. */
 function hold(): { readonly promise: Promise<void>; readonly release: () => void } {
-  let release = () => {};
-  const promise = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise, resolve: release } = Promise.withResolvers<void>();
   return { promise, release };
 }
 

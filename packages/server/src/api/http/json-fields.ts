@@ -73,7 +73,7 @@ export class Fields {
       );
     if (text !== undefined) {
       // A lone surrogate cannot be encoded as UTF-8.
-      if (/\p{Surrogate}/u.test(text)) throw this.refuse(name, text, 'valid Unicode text, without lone surrogates');
+      if (!text.isWellFormed()) throw this.refuse(name, text, 'valid Unicode text, without lone surrogates');
       return Buffer.from(text, 'utf8');
     }
     if (encoded === undefined) return undefined;

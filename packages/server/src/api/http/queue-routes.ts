@@ -86,8 +86,7 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   const { deps, name, prefix, deadline } = queue;
   const add = (): Promise<string[]> => new Adder(deps, name).add(jobs, settings, deadline);
   const addInTurn = (): Promise<string[]> => {
-    const turns = replaceTurns.get(node) ?? new ReplaceTurns();
-    replaceTurns.set(node, turns);
+    const turns = replaceTurns.getOrInsertComputed(node, () => new ReplaceTurns());
     const job = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${givenId}`;
     return turns.run(job, { exchange, deadline, bodyBytes: body.length }, add);
   };

@@ -171,10 +171,7 @@ test('a paused reader costs a few pieces of text, and continues later without a 
 
 test('a client that disconnects, before or after its watch has started, leaves nothing open', async (t) => {
   const api = await startTestApi(t);
-  let release = (): void => undefined;
-  const held = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: held, resolve: release } = Promise.withResolvers<void>();
   api.node.gate = (operation) => (operation === 'watch' ? held : undefined);
   const early = new TestEventSource(api.port, '/kv/?watch');
   await turnLoopUntil(() => api.metrics.http.openRequests === 1);

@@ -14,7 +14,7 @@ export function suggestHosts(
   for (const { nodeId, peerAddress } of nodes) {
     const name = parseAddress(peerAddress, 0)?.host.toLowerCase() ?? 'localhost';
     const host = isLoopback(name) ? 'localhost' : name;
-    hosts.set(host, [...(hosts.get(host) ?? []), nodeId]);
+    hosts.getOrInsert(host, []).push(nodeId);
   }
   if (hosts.size < 2) return [];
   const advice = `${hosts.size === 2 ? 'Add a third host, and give' : 'Give'} all nodes of a host the same zone, with at least three zones in all`;

@@ -64,9 +64,7 @@ export class FakeCluster {
   }
 
   service(nodeId: number): NodeClusterService {
-    const made = this.#services.get(nodeId) ?? new NodeClusterService(this.partsOf(nodeId));
-    this.#services.set(nodeId, made);
-    return made;
+    return this.#services.getOrInsertComputed(nodeId, () => new NodeClusterService(this.partsOf(nodeId)));
   }
 
   /** The node's row as it is now. */

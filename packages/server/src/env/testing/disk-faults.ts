@@ -52,8 +52,7 @@ export class DiskFaults {
 
   /** Makes calls wait until the returned function is called. */
   stall(plan: FaultPlan): () => void {
-    let release = () => {};
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     this.#faults.push({ plan, skip: plan.skip ?? 0, count: plan.count ?? 1, code: undefined, released });
     return release;
   }

@@ -133,9 +133,7 @@ export class NameChange {
   readonly decisions = new WeakMap<Random, boolean>();
 
   isKept(random: Random): boolean {
-    const decided = this.decisions.get(random) ?? below(random, 2) === 0;
-    this.decisions.set(random, decided);
-    return decided;
+    return this.decisions.getOrInsertComputed(random, () => below(random, 2) === 0);
   }
 }
 
@@ -174,9 +172,9 @@ export class DirectoryInode {
       if (fate === 'nameKept') setName(names, name, inode);
     }
     for (const [name, inode] of names) {
-      const cut =
-        seen.get(inode) ?? (inode.kind === 'file' ? inode.cut(random, tally) : inode.cut(random, seen, tally));
-      seen.set(inode, cut);
+      const cut = seen.getOrInsertComputed(inode, () =>
+        inode.kind === 'file' ? inode.cut(random, tally) : inode.cut(random, seen, tally),
+      );
       left.set(name, cut);
     }
     left.sync();

@@ -34,8 +34,7 @@ export async function setUp(t: TestContext, shards = 1) {
   const seal = async (): Promise<() => void> => {
     const changePlacement = Reflect.get(RegistryStore.prototype, 'changePlacement');
     let isSealed = false;
-    let release = (): void => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     async function held(this: RegistryStore, wanted: WantedPlacementChange) {
       if (wanted(this.local())?.shards?.some(isReplaced)) {
         isSealed = true;

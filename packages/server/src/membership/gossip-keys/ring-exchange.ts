@@ -88,7 +88,7 @@ export class RingExchange {
     const address = peers().get(nodeId);
     if (address === undefined)
       throw new PeerCallError('UNREACHABLE', `it has not discovered node ${nodeId} yet; wait a moment`, true);
-    const question = Buffer.from(random.bytes(16)).toString('hex');
+    const question = random.bytes(16).toHex();
     const holds = [...keys.view.keys, ...keys.extras];
     const answer = await ask(formatAddress(address), ringCall, { question, holds });
     this.#missed = undefined;

@@ -37,10 +37,10 @@ export class ReachableClusters {
    * member of each cluster.
    */
   async present(members: readonly GossipMeta[]): Promise<readonly GossipMeta[]> {
-    const clusters = new Map<string, readonly GossipMeta[]>();
+    const clusters = new Map<string, GossipMeta[]>();
     for (const member of members) {
       const { clusterId = '' } = member;
-      clusters.set(clusterId, [...(clusters.get(clusterId) ?? []), member]);
+      clusters.getOrInsert(clusterId, []).push(member);
     }
     this.#round += 1;
     await Promise.all(

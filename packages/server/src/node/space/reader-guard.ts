@@ -115,8 +115,7 @@ export class ReaderGuard {
     for (const [at, { shard, state }] of reading.entries()) {
       const keptBytes = kept[at] ?? 0;
       for (const reader of state.readers) {
-        const level = this.#levels.get(reader) ?? (storage.nodeLog.isNoSpace ? 'workers' : 'full');
-        this.#levels.set(reader, level);
+        const level = this.#levels.getOrInsertComputed(reader, () => (storage.nodeLog.isNoSpace ? 'workers' : 'full'));
         if (keptBytes < (LEAST_SHARE * options.diskReserveBytes) / reading.length) continue;
         const isStalled = nowMs - reader.readMs >= STALL_MS || (reader.to !== undefined && loop.hasHungDisk(reader.to));
         const mustEnd = isStalled

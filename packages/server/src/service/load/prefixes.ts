@@ -74,9 +74,7 @@ export function choosePrefixes(sums: ReadonlyMap<string, Counts>): Map<string, C
     const { keyspaceId, keyspace, text } = readName(name);
     const above = prefixesOf(text).map((prefix) => nameOf(keyspaceId, keyspace, prefix));
     const parent = above.findLast((other) => other !== name && sums.has(other));
-    const siblings = children.get(parent) ?? [];
-    siblings.push([name, counts]);
-    children.set(parent, siblings);
+    children.getOrInsert(parent, []).push([name, counts]);
   }
   const rows = new Map<string, Counts>();
   const choose = (name: string, whole: Counts): void => {

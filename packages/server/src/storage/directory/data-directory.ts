@@ -95,7 +95,7 @@ export async function lockDirectory(
 
 /** 8 random bytes as 16 hex digits: an incarnation, or the id of a new cluster. */
 export function randomHexId(random: Random): string {
-  return Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('');
+  return random.bytes(8).toHex();
 }
 
 /** Converts the error of a first look at a path that cannot be a data directory; returns other errors unchanged. */

@@ -3,7 +3,7 @@
  * the handshake refuses nodes of the old cluster, nodes that were not restored, and nodes restored from another file.
  * All nodes that restore the same file with the same name and voters get the same id without contact.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 /**
  * @param configuredId the id from the cluster's name and voters, 16 hex digits
@@ -19,5 +19,5 @@ export function backupOrigin(meta: Uint8Array, details: Uint8Array): string {
 }
 
 function digest(content: string | Uint8Array): string {
-  return createHash('sha256').update(content).digest('hex').slice(0, 16);
+  return hash('sha256', content).slice(0, 16);
 }

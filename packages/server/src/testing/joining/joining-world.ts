@@ -28,9 +28,7 @@ export class JoiningWorld extends World {
 
   /** By number; its host is `10.0.0.<number>`. */
   machine(number: number): Machine {
-    const known = this.#byNumber.get(number) ?? this.addMachine(`10.0.0.${number}`, { node });
-    this.#byNumber.set(number, known);
-    return known;
+    return this.#byNumber.getOrInsertComputed(number, () => this.addMachine(`10.0.0.${number}`, { node }));
   }
 
   /** Starts the machine's node, and waits for that. */

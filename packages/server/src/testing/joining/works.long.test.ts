@@ -70,8 +70,7 @@ class Rig extends JoiningWorld {
 
   /** The same for the stores. */
   hangStores(t: TestContext, ids: readonly number[]): () => void {
-    let release = (): void => undefined;
-    const promise = new Promise<void>((resolve) => (release = resolve));
+    const { promise, resolve: release } = Promise.withResolvers<void>();
     for (const { state } of ids.flatMap((id) => [...(this.machine(id).life?.shards?.all ?? [])])) {
       const { store } = state.store;
       const commit = store.commit.bind(store);

@@ -148,11 +148,7 @@ export class KeptWrites {
   }
 
   #state(key: string): KeyState {
-    const known = this.#keys.get(key);
-    if (known !== undefined) return known;
-    const state: KeyState = { held: undefined, unknown: undefined };
-    this.#keys.set(key, state);
-    return state;
+    return this.#keys.getOrInsert(key, { held: undefined, unknown: undefined });
   }
 }
 

@@ -3,7 +3,7 @@
  * interruption in three steps, each on all nodes before the next: install the new one, use it, remove the old one. Keys
  * are never shown; people use their fingerprints.
  */
-import { createHash, createSecretKey, type KeyObject } from 'node:crypto';
+import { createSecretKey, hash, type KeyObject } from 'node:crypto';
 import { isKey } from '../../options/list-kinds.js';
 
 /** Limit of keys; each one costs another decryption attempt for a foreign packet. */
@@ -106,7 +106,7 @@ export class KeyRing {
 function ringKeyOf(text: string): RingKey {
   if (!isKey(text)) throw new GossipKeyError('a gossip key must have 16, 24 or 32 bytes, as base64');
   const bytes = Buffer.from(text, 'base64');
-  const fingerprint = createHash('sha256').update(bytes).digest('hex').slice(0, 12);
+  const fingerprint = hash('sha256', bytes).slice(0, 12);
   return { text, secret: createSecretKey(bytes), fingerprint };
 }
 

@@ -28,10 +28,7 @@ export class ScriptedWatch {
   readonly watch = async (options: WatchOptions = {}): Promise<Watch> => {
     this.opened.push(options);
     this.open += 1;
-    let end: () => void = () => undefined;
-    const closed = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: closed, resolve: end } = Promise.withResolvers<void>();
     let isOpen = true;
     const close = (): void => {
       if (isOpen) this.open -= 1;
