@@ -1,5 +1,6 @@
 /** The environment of a command. It is passed in, so that tests can replace it. */
 import { write } from 'node:fs';
+import { isSea } from 'node:sea';
 import type { Readable, Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 
@@ -40,7 +41,8 @@ export interface ProcessControl {
 }
 
 export function processTerminal({ outliveReaders }: Pick<ProcessControl, 'outliveReaders'>): Terminal {
-  const isFromNpm = process.env['npm_command'] !== undefined;
+  // A script of npm can also run the executable, which npx would not find.
+  const isFromNpm = process.env['npm_command'] !== undefined && !isSea();
   return {
     stdin: process.stdin,
     stdout: process.stdout,
