@@ -171,6 +171,12 @@ export const parts = {
     scripts: () => ['pack-test'],
     isExtra: true,
   },
+  executable: {
+    about: 'npm run executable: its commands without Node.js, and three nodes that follow production.md',
+    needs: SHELLS,
+    tests: ['scripts/executable.', 'test/docs/production-executable.'],
+    isExtra: true,
+  },
   'kubernetes-short': {
     about: 'on a real Kubernetes: the manifests, a put and a get on two nodes, a deleted pod',
     needs: KUBERNETES,

@@ -2,15 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandLines, FOR_SYSTEMD } from '../docs/command-lines.mjs';
+import { executable } from '../lib/executable.mjs';
 import { SystemdMachine, systemdProblem } from './lib/systemd-machine.mjs';
 
 /** The state of the unit after each exit code. */
 const AFTER = { 0: 'dead', 3: 'auto-restart', 4: 'auto-restart', 5: 'auto-restart', 6: 'failed', 70: 'auto-restart' };
 
-test('kvorum runs with systemd, as the docs say', { skip: await systemdProblem() }, async (t) => {
+const skip = await systemdProblem();
+test('the package runs with systemd, as the docs say', { skip }, (t) => followDocs(t));
+test('the executable runs with systemd, as the docs say', { skip }, async (t) => followDocs(t, await executable()));
+
+async function followDocs(t, file) {
   const server = new SystemdMachine();
   t.after(() => server.close());
-  await server.start();
+  await server.start(file);
   const state = () => server.until('systemctl show kvorum --value -p SubState', /^(dead|failed|auto-restart)$/);
 
   await server.run("echo 'dataDir: /var/lib/kvorum' > /etc/kvorum.yaml");
@@ -60,4 +65,4 @@ test('kvorum runs with systemd, as the docs say', { skip: await systemdProblem()
       assert.equal(await state(), expected, `after exit code ${code}`);
     }
   });
-});
+}

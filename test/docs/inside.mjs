@@ -9,7 +9,7 @@ import { Network } from '../cluster/lib/network.mjs';
 import { closedScenes } from './closed-scene.mjs';
 import { commandLines } from './command-lines.mjs';
 import { Machine } from './machine.mjs';
-import { largeScenes, productionScenes } from './production-scene.mjs';
+import { executableScenes, largeScenes, productionScenes } from './production-scene.mjs';
 import { keyspaceScenes, readmeScenes, scenes } from './scenes.mjs';
 import { tell } from './steps.mjs';
 
@@ -28,7 +28,8 @@ function find(beginning) {
 process.umask(0o022);
 execFileSync('mount', ['-t', 'tmpfs', 'machines', folder]);
 const network = await Network.open();
-await { ...scenes, ...closedScenes, ...keyspaceScenes, ...readmeScenes, ...productionScenes, ...largeScenes }[scene]({
+const ofProduction = { ...productionScenes, ...largeScenes, ...executableScenes };
+await { ...scenes, ...closedScenes, ...keyspaceScenes, ...readmeScenes, ...ofProduction }[scene]({
   machine: async (host = '10.0.0.1') => Machine.start(await network.addPlace({ host }), join(folder, host)),
   shown: (beginning) => find(beginning).shown,
   line(beginning) {

@@ -3,10 +3,12 @@
  * for a new authority and a lost laptop. These machines have no systemd, which another test covers.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { copyFileSync, linkSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { root } from '../../scripts/lib/root.mjs';
 import { untilAlerts } from './alerts.mjs';
+import { PROGRAMS } from './machine.mjs';
 import { snippetsOf } from './snippets.mjs';
 import { runStep } from './steps.mjs';
 
@@ -49,6 +51,111 @@ export const largeScenes = {
   },
 };
 
+/** The variable EXECUTABLE names the file. Only the application has Node.js. */
+export const executableScenes = {
+  async 'a killed leader, an encrypted backup, and a change to the package and back'(docs) {
+    const site = await openSite(docs);
+    const { own, nodes } = site;
+    const file = join(own.data, 'executable');
+    copyFileSync(process.env.EXECUTABLE, file);
+    for (const machine of [own, ...nodes.map((node) => node.machine)]) {
+      const bin = join(machine.data, 'bin');
+      mkdirSync(bin);
+      linkSync(file, join(bin, 'kvorum'));
+      for (const name of PROGRAMS) symlinkSync(`/bin/${name}`, join(bin, name));
+      machine.env.PATH = '/data/bin';
+      await machine.run('command -v node', { code: 1 });
+    }
+    await install(site, CONFIG);
+    await Promise.all(nodes.map((node) => node.start()));
+    for (const step of [signIn, addApplication, backUp, killLeaders, restoreEncrypted, changeForm]) {
+      await step(site);
+      await hasHealth(site, [], SAME_DISK);
+    }
+    await Promise.all(nodes.map((node) => node.stop()));
+  },
+};
+
+/** Follows the application's `connect`. It ends at the first failed call, and checks that each call counted once. */
+const LOAD = `
+const read = async () => Number((await kv.get('count'))?.text() ?? 0);
+const before = await read();
+let calls = 0;
+let isStopped = false;
+process.on('SIGINT', () => (isStopped = true));
+await Promise.all(Array.from({ length: 8 }, async () => {
+  while (!isStopped) {
+    await kv.increment('count');
+    if (++calls % 100 === 0) console.log('calls', calls);
+  }
+}));
+const counted = (await read()) - before;
+if (counted !== calls) throw new Error(calls + ' calls have counted to ' + counted);
+await kv.close();
+`;
+
+/** Runs `work` under that load. Its argument waits until the load has made further calls. */
+async function underLoad({ own }, work) {
+  own.write('load.mjs', snippetsOf('production')[0].code.split('await kv.set')[0] + LOAD);
+  const load = await own.open('/opt/bin/node load.mjs', /^calls/m);
+  await work(() => load.prints(new RegExp(`^calls ${(load.output.split('\n').length + 2) * 100}$`, 'm')));
+  await load.stop();
+}
+
+/** Kills the leader of the application's keyspace, and then that of `default`, which has the rights. */
+function killLeaders(site) {
+  const { own, nodes } = site;
+  return underLoad(site, async (goesOn) => {
+    for (const keyspace of ['shop', 'default']) {
+      const leads = `curl -fsS $host:2381/metrics | grep '^kvorum_shard_is_leader.*"${keyspace}".* 1$' >/dev/null`;
+      const host = await own.until(`for host in ${HOSTS.join(' ')}; do ${leads} && echo $host; done; true`, /^10/);
+      const leader = nodes[HOSTS.indexOf(host.split('\n')[0])];
+      process.kill(-leader.process.pid, 'SIGKILL');
+      await leader.process.ended;
+      await goesOn();
+      await leader.start();
+      await hasHealth(site, [], SAME_DISK);
+    }
+  });
+}
+
+/** The steps of docs/backups.md. */
+async function restoreEncrypted(site) {
+  const { own, nodes, copy } = site;
+  const identity = await generateIdentity();
+  own.write('backup.key', identity, 0o600);
+  const count = await own.run('kvorum get count --keyspace shop');
+  await own.run(`kvorum backup all.backup.age --recipient ${await identityToRecipient(identity)}`);
+  await own.run('kvorum del count --keyspace shop');
+  await own.run('kvorum backup fetch all.backup.age all.backup --identity backup.key');
+  await Promise.all(nodes.map((node) => node.stop()));
+  for (const { machine } of nodes) await machine.run('mv /var/lib/kvorum /var/lib/lost');
+  copy('all.backup', 'all.backup');
+  await nodes[0].machine.run('kvorum restore /etc/kvorum/all.backup --data-dir /var/lib/kvorum');
+  for (const node of nodes) await node.start();
+  await own.until(site.line('production: kvorum login'));
+  await own.run('kvorum keyspace restore all.backup');
+  assert.equal(await own.run('kvorum get count --keyspace shop'), count);
+}
+
+function changeForm(site) {
+  return underLoad(site, async (goesOn) => {
+    for (const [PATH, version] of [
+      ['/opt/bin', /^\S+$/],
+      ['/data/bin', /\(Node\.js /],
+    ]) {
+      for (const node of site.nodes) {
+        await node.stop();
+        node.machine.env.PATH = PATH;
+        assert.match(await node.machine.run('kvorum --version'), version);
+        await node.start();
+        await site.own.until(`curl -fsS ${node.machine.host}:2381/readyz`);
+        await goesOn();
+      }
+    }
+  });
+}
+
 async function startOpen({ own, nodes }) {
   const open = `${CONFIG.replace(/^(tls|peerTls|gossipKeys|rootPassword|backup).*\n/gm, '')}trustNetwork: true\n`;
   for (const node of nodes) node.configure(open);
@@ -87,7 +194,7 @@ async function addApplication({ own, type }) {
     await type(`production: kvorum ${step}`);
   await type('production: (umask 077; kvorum token');
   own.write('app.mjs', snippetsOf('production')[0].code);
-  await own.run('mkdir node_modules && ln -s /app node_modules/kvorum && node app.mjs');
+  await own.run('mkdir node_modules && ln -s /app node_modules/kvorum && /opt/bin/node app.mjs');
 }
 
 async function backUp({ own, type }) {

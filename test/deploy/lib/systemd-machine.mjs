@@ -52,19 +52,22 @@ export class SystemdMachine {
   #holder;
   #closed;
 
-  /** Resolves when it has booted. */
-  async start() {
+  /**
+   * Resolves when it has booted.
+   * @param executable the file that is its `kvorum`, in place of the package and Node.js
+   */
+  async start(executable) {
     const top = join(this.#folder, 'root');
     for (const [path, text] of Object.entries(FILES)) {
       mkdirSync(dirname(join(top, path)), { recursive: true });
       writeFileSync(join(top, path), text);
     }
     for (const name of ['bin', 'sbin', 'lib', 'lib64']) symlinkSync(`usr/${name}`, join(top, name));
-    writeFileSync(join(this.#folder, 'config.json'), JSON.stringify(configuration(this.#name)));
+    writeFileSync(join(this.#folder, 'config.json'), JSON.stringify(configuration(this.#name, executable)));
     this.#holder = spawn('sh', ['-c', `exec 2>&1; ${HOLD}`, 'sh', this.#name], { cwd: this.#folder, detached: true });
     this.#closed = once(this.#holder, 'close');
     assert.equal(String(await once(this.#holder.stdout, 'data')), 'up\n');
-    await this.run('ln -s /repository/lib/bin.js /usr/local/bin/kvorum');
+    await this.run(`ln -s /repository/${executable ? 'kvorum' : 'lib/bin.js'} /usr/local/bin/kvorum`);
     await this.until('systemctl is-system-running --wait', /^running$/);
   }
 
@@ -110,7 +113,7 @@ export class SystemdMachine {
 }
 
 /** The container, in the format of the OCI runtime specification. */
-function configuration(name) {
+function configuration(name, executable) {
   const own = (destination, type, ...options) => ({ destination, type, source: type, options });
   const shared = (destination, source) => ({ destination, source, options: ['bind', 'ro'] });
   return {
@@ -130,7 +133,7 @@ function configuration(name) {
       shared('/usr', '/usr'),
       ...['/dev', '/run', '/tmp', '/var', '/usr/local/bin'].map((path) => own(path, 'tmpfs', 'mode=755')),
       own('/dev/pts', 'devpts', 'newinstance'),
-      shared('/usr/local/bin/node', process.execPath),
+      executable ? shared('/repository/kvorum', executable) : shared('/usr/local/bin/node', process.execPath),
       ...['deploy', 'lib', 'node_modules', 'package.json'].map((path) =>
         shared(`/repository/${path}`, join(root, path)),
       ),
