@@ -16,8 +16,58 @@ jobs:
     uses: ./.github/workflows/linux.yml
     with:
       parts: all
+  executable:
+    strategy:
+      matrix:
+        include:
+          - { name: kvorum-linux-x64, runner: ubuntu-24.04 }
+          - { name: kvorum-linux-arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    env:
+      NAME: ${{ matrix.name }}
+      EXECUTABLE: dist/${{ matrix.name }}/kvorum
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+          # This Node.js becomes part of the file.
+          check-latest: true
+          package-manager-cache: false
+      - run: npm run executable -- "$EXECUTABLE"
+      - run: npm test -- --no-skips scripts/executable
+      - run: |
+          "$EXECUTABLE" --licenses >"dist/$NAME/licenses.txt"
+          cp -r deploy "dist/$NAME/"
+          tar -czf "$NAME.tar.gz" --owner=0 --group=0 -C dist "$NAME"
+      - uses: actions/upload-artifact@v7
+        with:
+          name: ${{ matrix.name }}
+          path: ${{ matrix.name }}.tar.gz
+  # This job can write to the repository, so it runs none of its code.
+  publish-executables:
+    needs: [test, executable]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          pattern: kvorum-linux-*
+          merge-multiple: true
+      - run: |
+          sha256sum kvorum-*.tar.gz >SHA256SUMS
+          gh release create "$RELEASE_TAG" --verify-tag --notes "See $SOURCE_URL/blob/$RELEASE_TAG/CHANGELOG.md" kvorum-*.tar.gz SHA256SUMS
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
   publish:
-    needs: test
+    needs: [test, executable]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     environment: release
