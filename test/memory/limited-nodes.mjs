@@ -10,8 +10,8 @@ import { until } from '../lib/until.mjs';
 
 export const ROOT = { user: 'root', password: 'root-password' };
 
-/** `ulimit -d` also counts memory that is never touched, mostly the stacks of threads. A container's limit does not. */
-const UNTOUCHED_MIB = 128;
+/** `ulimit -d` also counts memory that is never touched, mostly the code space and stacks of threads. A container's limit does not. */
+const UNTOUCHED_MIB = 128 + 510 + 64;
 const SAMPLE_MS = 50;
 
 export class LimitedNodes extends Cluster {

@@ -6,6 +6,7 @@
 import { on } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { Encrypt } from './env.js';
+import { threadOptions } from './thread-options.js';
 
 export type AgeJob = { readonly recipients: readonly string[] } | { readonly identities: readonly string[] };
 
@@ -34,11 +35,10 @@ export function decrypt(identities: readonly string[], chunks: AsyncIterable<Uin
 }
 
 async function* throughThread(job: AgeJob, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  // Early versions of Node.js 20 warn that X25519 is experimental.
   const worker = new Worker(new URL('./age-worker.js', import.meta.url), {
+    ...threadOptions,
     workerData: job,
-    execArgv: ['--no-warnings'],
-    resourceLimits: { maxYoungGenerationSizeMb: 2 },
+    resourceLimits: { ...threadOptions.resourceLimits, maxYoungGenerationSizeMb: 2 },
   });
   worker.once('exit', (code) => worker.emit('message', new Error(`the thread for age ended with code ${code}`)));
   const messages: AsyncIterable<readonly (AgeMessage | Error)[]> = on(worker, 'message');

@@ -10,12 +10,15 @@ import { DiskError, type LogAppend, type LogWriter } from './disk.js';
 import { asDiskCall } from './disk-failure.js';
 import { CONTROL_BYTES, type MemoryMessage, POSITION_BYTE, WORD, type WorkerMessage } from './log-writer-shared.js';
 import { withDescriptors } from './spare-descriptors.js';
+import { threadOptions } from './thread-options.js';
 
 /** Starts the thread; resolves when it is ready. */
 export async function openRealLogWriter(): Promise<LogWriter> {
   const control = new SharedArrayBuffer(CONTROL_BYTES);
-  // Without execArgv, the worker would inherit unsuitable flags of the process (`--test`, loaders).
-  const worker = new Worker(new URL('./log-writer-worker.js', import.meta.url), { workerData: control, execArgv: [] });
+  const worker = new Worker(new URL('./log-writer-worker.js', import.meta.url), {
+    ...threadOptions,
+    workerData: control,
+  });
   await new Promise<void>((resolve, reject) => {
     const refuse = (cause: unknown) => reject(new DiskError('openLogWriter', '', 'EWORKER', cause));
     worker.once('error', refuse);
