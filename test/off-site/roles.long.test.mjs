@@ -52,10 +52,15 @@ async function setUp(t) {
   const rig = { s3, asked: [], signed: [], isDown: false, token: join(home, 'token') };
   rig.server = createServer(async (request, response) => {
     const body = await text(request);
-    const [, service] = request.url.split('/');
-    rig.asked.push(service);
+    const [, service] = new URL(request.url, 'http://127.0.0.1').pathname.split('/');
+    // The server is its own proxy, which gets whole addresses.
+    rig.asked.push(request.url.startsWith('/') ? service : `${service} by proxy`);
     const answer = rig.isDown ? undefined : answerOf(service, request, body);
     if (service !== 'hang') response.writeHead(answer === undefined ? 403 : 200).end(answer);
+  });
+  rig.server.on('connect', (_request, socket) => {
+    rig.asked.push('tunnel');
+    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
   });
   await once(rig.server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => rig.server.close().closeAllConnections());
@@ -111,6 +116,9 @@ async function eachSource(t) {
   const { s3, env, container, token, asked, signed } = await setUp(t);
   const keys = { AWS_ACCESS_KEY_ID: 'variable', AWS_SECRET_ACCESS_KEY: 'made-up' };
   const web = { AWS_WEB_IDENTITY_TOKEN_FILE: token, AWS_ROLE_ARN: ROLE, AWS_DEFAULTS_MODE: 'auto' };
+  const own = env.AWS_EC2_METADATA_SERVICE_ENDPOINT;
+  const unused = { HTTP_PROXY: own, HTTPS_PROXY: own, NO_PROXY: new URL(s3.endpoint).host };
+  const proxy = { ...unused, NODE_USE_ENV_PROXY: '1' };
   const list = [join(root, 'lib/bin.js'), 'backup', 'list', 's3://saved', '--backup-endpoint', s3.endpoint];
   for (const [more, expected, services] of [
     [{}, /^2 .*needs credentials.*\n.*--backup-credentials-file, or --backup-instance-role/, ''],
@@ -125,6 +133,11 @@ async function eachSource(t) {
     [{ AWS_PROFILE: 'instance' }, /^1 .*from the profile\n.*--backup-instance-role allows/, ''],
     [{ AWS_PROFILE: 'instance', ...INSTANCE }, 'sts AssumeRole', 'latest,sts'],
     [{ AWS_PROFILE: 'orphan', ...INSTANCE }, /^0 warning: .*\[orphan\].*source_profile.*the instance/, 'latest'],
+    [{ ...web, ...unused }, 'sts AssumeRoleWithWebIdentity', 'sts'],
+    [{ ...web, ...proxy }, 'sts AssumeRoleWithWebIdentity', 'sts by proxy'],
+    [{ ...web, ...proxy, AWS_ENDPOINT_URL: own.replace('http', 'https') }, /^1 .*\n.* via http:.*403/, 'tunnel'],
+    [{ AWS_PROFILE: 'instance', ...INSTANCE, ...proxy }, 'sts AssumeRole', 'latest,sts by proxy'],
+    [{ ...container(), ...proxy }, 'container session', 'container'],
     [{ AWS_PROFILE: 'missing', ...INSTANCE }, /^1 .*from the profile\n.*\[missing\]/, ''],
     [{ ...container('wrong'), ...INSTANCE }, /^1 .*from the container's service\n.*403/, 'wrong'],
   ]) {

@@ -145,6 +145,34 @@ export function failureOf(error: unknown): BucketError {
     if (/EXPIRED|NOT_YET/.test(code)) advice = 'renew it, or set the clock of this machine';
     return new BucketError('BUCKET_UNTRUSTED', `the storage's certificate is not trusted (${code})`, advice, message);
   }
+  if (code === 'ERR_PROXY_TUNNEL') return unavailable('the proxy has opened no connection to the storage', message);
   if (/^(EPROTO$|ERR_SSL_|HPE_)/.test(code)) return notS3(code);
   return unavailable(`the connection to the storage failed (${systemWords(code)})`, message);
+}
+
+/** A proxy can be the cause of these. The other failures are answers of the storage. */
+const codesOfTheWay: ReadonlySet<BucketErrorCode> = new Set([
+  'BUCKET_UNAVAILABLE',
+  'BUCKET_WRONG_ENDPOINT',
+  'BUCKET_UNTRUSTED',
+]);
+
+/** Adds what the variables may have to do with a failure. Only the detail may have the address of the proxy. */
+export function withSurroundings(
+  error: BucketError,
+  proxy: string | undefined,
+  variables: NodeJS.ProcessEnv,
+): BucketError {
+  const { code, message } = error;
+  let { advice, detail } = error;
+  const viaProxy = '. The request went to a proxy: check that, too, or add the host of the storage to NO_PROXY';
+  if (proxy !== undefined && codesOfTheWay.has(code) && !advice.includes(viaProxy)) {
+    advice += viaProxy;
+    detail = `the proxy is ${proxy}${detail === undefined ? '' : `; ${detail}`}`;
+  }
+  // Such a variable may belong to the application, so backups must not follow it.
+  const ignored = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].find((name) => variables[name]);
+  if (ignored !== undefined && !advice.includes(ignored))
+    advice += `. ${ignored} is set, but only backupEndpoint chooses the storage`;
+  return new BucketError(code, message, advice, detail);
 }

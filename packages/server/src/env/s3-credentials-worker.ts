@@ -2,6 +2,7 @@
  * The thread of s3-found-credentials.ts. It asks the first source that is set up, in the order of Amazon's SDK. The SDK's
  * own chain would go on after a failure, lose its reason, and perhaps act as somebody else.
  */
+import http from 'node:http';
 import { parentPort, workerData } from 'node:worker_threads';
 import { fromEnv } from '@aws-sdk/credential-provider-env';
 import { fromHttp } from '@aws-sdk/credential-provider-http';
@@ -16,7 +17,7 @@ const NO_PROTOCOL = 'disabled:';
 const NO_DEFAULT_PROFILE = 'Could not resolve credentials using profile: [default]';
 
 const { env } = process;
-const { region, usesInstanceRole } = workerData as Search;
+const { region, usesInstanceRole, proxyEnv } = workerData as Search;
 const mayAskInstance = usesInstanceRole === true && env['AWS_EC2_METADATA_DISABLED']?.toLowerCase() !== 'true';
 if (!mayAskInstance) {
   // The libraries would also ask for the region. A profile's credential_source ignores the first variable.
@@ -25,7 +26,13 @@ if (!mayAskInstance) {
 }
 
 const has = (name: string): boolean => Boolean(env[`AWS_${name}`]);
-const sts = { parentClientConfig: { region: env['AWS_REGION'] || region } };
+// Amazon's public services are behind the proxy, like the bucket. The services of the container and the instance are
+// not: a proxy would read their secrets, or answer with its own role. The instance's is asked with the global agent.
+http.globalAgent = new http.Agent();
+const sts = {
+  clientConfig: { requestHandler: { httpAgent: { proxyEnv }, httpsAgent: { proxyEnv } } },
+  parentClientConfig: { region: env['AWS_REGION'] || region },
+};
 const nearby = { timeout: 2_000, maxRetries: 1 };
 const sources = [
   ['the variables', has('ACCESS_KEY_ID') && !has('PROFILE'), () => fromEnv()],

@@ -6,11 +6,13 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { BucketError, type BucketPlace } from './bucket.js';
 import type { Credentials } from './s3-credentials.js';
+import { proxyVariables } from './s3-proxy.js';
+import { threadOptions } from './thread-options.js';
 
 /** A changed profile counts after this time. */
 const REUSE_MS_MAX = 5 * 60_000;
 
-export type Search = Pick<BucketPlace, 'region' | 'usesInstanceRole'>;
+export type Search = Pick<BucketPlace, 'region' | 'usesInstanceRole'> & { readonly proxyEnv: NodeJS.ProcessEnv };
 
 interface Found {
   readonly credentials: Credentials;
@@ -71,10 +73,9 @@ export class FoundCredentials {
   async #askThread(signal: AbortSignal | undefined): Promise<SearchResult> {
     const { region, usesInstanceRole, variables = process.env } = this.#place;
     const worker = new Worker(new URL('./s3-credentials-worker.js', import.meta.url), {
-      workerData: { region, usesInstanceRole } satisfies Search,
+      ...threadOptions,
+      workerData: { region, usesInstanceRole, proxyEnv: { ...proxyVariables() } } satisfies Search,
       env: { ...variables },
-      // The libraries warn that their later versions need a later Node.js.
-      execArgv: ['--no-warnings'],
     });
     const fail = (problem: string) =>
       worker.emit('message', { source: "Amazon's libraries", problem } satisfies SearchResult);

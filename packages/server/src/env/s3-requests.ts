@@ -1,13 +1,13 @@
 /** Signs and sends requests to S3-compatible storage. It follows no redirect. */
 import { hash } from 'node:crypto';
-import { request as plainRequest, type IncomingMessage } from 'node:http';
-import { request as secureRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { BucketError, type BucketPlace } from './bucket.js';
-import { type Action, failureOf, notS3, refusalOf, unavailable } from './s3-answers.js';
+import { type Action, failureOf, notS3, refusalOf, unavailable, withSurroundings } from './s3-answers.js';
 import { parseCredentials, readOptionFile } from './s3-credentials.js';
 import { FoundCredentials } from './s3-found-credentials.js';
+import { openRequest } from './s3-proxy.js';
 
 /** A page of a list has 1,000 names of up to 1 KiB. */
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
@@ -65,6 +65,8 @@ export class S3Requests {
   readonly #place: BucketPlace;
   readonly #patience: Patience;
   readonly #found: FoundCredentials;
+  /** The proxy of the last request. */
+  #proxy: string | undefined;
 
   constructor(place: BucketPlace, patience: Patience) {
     this.#place = place;
@@ -87,15 +89,17 @@ export class S3Requests {
   }
 
   async repeat<T>(signal: AbortSignal | undefined, attempt: () => Promise<T>): Promise<T> {
-    for (const pauseMs of this.#patience.pausesMs) {
+    for (let failures = 0; ; failures += 1) {
+      const pauseMs = this.#patience.pausesMs[failures];
       try {
         return await attempt();
       } catch (error) {
-        if (!(error instanceof BucketError) || error.code !== 'BUCKET_UNAVAILABLE') throw error;
+        if (!(error instanceof BucketError)) throw error;
+        if (error.code !== 'BUCKET_UNAVAILABLE' || pauseMs === undefined)
+          throw withSurroundings(error, this.#proxy, this.#place.variables ?? process.env);
       }
       await sleep(pauseMs, undefined, { signal });
     }
-    return attempt();
   }
 
   /** One attempt. Resolves when a successful answer begins; pass it to {@link S3Requests.chunksOf}. */
@@ -151,7 +155,7 @@ export class S3Requests {
         ? await this.#found.get(signal)
         : parseCredentials(await readOptionFile('backupCredentialsFile', credentialsFile));
     const ca = caFile === undefined ? undefined : await readOptionFile('backupCa', caFile);
-    const { host, pathname, protocol } = new URL(url);
+    const { host, pathname } = new URL(url);
     const path = key === undefined ? pathname : `${pathname.replace(/\/$/, '')}/${encode(key).replaceAll('%2F', '/')}`;
     const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
     const ofBody = {
@@ -166,10 +170,17 @@ export class S3Requests {
     const limitMs = silenceMs + this.#workMs(request) + (1000 * body.bytes.length) / bytesPerSecond;
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
-      const options = { method, path: signed.path, headers: signed.headers, ca, signal, agent: false };
-      const sent = (protocol === 'https:' ? secureRequest : plainRequest)(url, options);
-      const timer = setTimeout(() => sent.destroy(tooSlow(limitMs)), limitMs);
-      sent.on('close', () => clearTimeout(timer));
+      const { sent, proxy, end } = openRequest(url, { method, path: signed.path, headers: signed.headers, ca, signal });
+      this.#proxy = proxy;
+      const timer = setTimeout(() => end(tooSlow(limitMs)), limitMs);
+      const abort = (): void => end(new Error('the request was aborted'));
+      signal?.addEventListener('abort', abort);
+      sent.on('close', () => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', abort);
+        // Node.js leaves the connection open after a proxy has refused a tunnel.
+        if (sent.socket === null) end();
+      });
       sent.on('error', (error) => reject(failureOf(error)));
       sent.on('response', (answer) => {
         clearTimeout(timer);
