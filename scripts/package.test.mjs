@@ -21,7 +21,8 @@ test('its code has only characters that V8 stores in one byte', () => {
 
 test('the dashboard runs in browsers, so it uses nothing that only Node.js 26 is sure to have', () => {
   const [script] = readdirSync(join(lib, 'ui')).filter((name) => name.endsWith('.js'));
-  const newer = /\.(getOrInsert\w*|(to|from)(Base64|Hex))\(|\bTemporal\./g;
+  // Tags and messages have the word Temporal as text.
+  const newer = /\.(getOrInsert\w*|(to|from)(Base64|Hex))\(|(?<!"|pass )\bTemporal\./g;
   assert.deepEqual(readFileSync(join(lib, 'ui', script), 'utf8').match(newer), null);
 });
 

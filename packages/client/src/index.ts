@@ -13,12 +13,12 @@ export type {
 } from './base/deps.js';
 export { ClientError, type ClientErrorCode, type ClientErrorDetails } from './base/errors.js';
 export type { ClientOptions } from './base/options.js';
+export type { Duration, TemporalDuration } from './base/quantity.js';
 export type { ClientTls, Pem, TlsOption } from './base/tls.js';
 export type { Client, ClientStats } from './client.js';
 export { connect, createClient } from './connect.js';
 export type {
   CallOptions,
-  Duration,
   IncrementOptions,
   LifetimeOptions,
   ReadOptions,

@@ -33,7 +33,7 @@ export type {
 } from './membership/keyspace-service.js';
 export type { KeyspaceChange } from './placement/keyspace-changes.js';
 export type { NodeRunner } from './membership/node-runner.js';
-export type { ClusterSettings } from './registry/settings.js';
+export type { ClusterSettings, SettingsChange } from './registry/settings.js';
 export type { NodeRoom, NodeRow, NodeState, RemovedRow, RoomPart } from './registry/registry.js';
 export { dedicateHeap } from './env/dedicated-heap.js';
 export type { Log, LogFields } from './env/env.js';

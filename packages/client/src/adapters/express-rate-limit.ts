@@ -2,6 +2,7 @@
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
+import { type Duration, readDuration } from '../base/quantity.js';
 import { durationMs } from '../kv/call-options.js';
 import { KvView } from '../kv-view.js';
 import { checkPrefix, keysOf, type KvOrTarget, type OwnedKv } from './keys-of.js';
@@ -22,7 +23,7 @@ export interface RateLimitHits {
 
 /** The options of a limiter that the store reads. */
 interface Limiter {
-  readonly windowMs: number;
+  readonly windowMs: Duration;
   readonly limit?: unknown;
   readonly passOnStoreError?: boolean | undefined;
 }
@@ -129,7 +130,8 @@ export class KvorumRateLimitStore {
 
 /** Throws INVALID_ARGUMENT for different windows, unless that error would let all requests pass. */
 function windowOf(limiters: readonly Limiter[]): number {
-  const windows = new Set(limiters.map(({ windowMs }) => durationMs('windowMs', Math.ceil(windowMs))));
+  const roundedUp = (window: Duration) => Math.ceil(readDuration(window) ?? Number.NaN) || window;
+  const windows = new Set(limiters.map(({ windowMs }) => durationMs('windowMs', roundedUp(windowMs))));
   if (windows.size > 1) {
     if (!limiters.some(({ passOnStoreError }) => passOnStoreError)) throw invalidArgument('store', SHARED);
     process.emitWarning(`kvorum: ${SHARED}. Until then, they count together in the longest window`);

@@ -9,14 +9,15 @@ import { callbackify, isDeepStrictEqual } from 'node:util';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { encodeJson } from '../base/json-value.js';
-import { type Duration, durationMs } from '../kv/call-options.js';
+import type { Duration } from '../base/quantity.js';
+import { durationMs } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 import { checkPrefix, keysOf, type KvOrTarget, lifetimeOf, setFor, type Write } from './keys-of.js';
 
 export interface KvorumStoreOptions {
   /** The prefix of all keys. Default `session/`. */
   readonly prefix?: string | undefined;
-  /** How long a session lives if its cookie has no expiry time, in milliseconds or as text. Default `'1d'`. */
+  /** How long a session lives if its cookie has no expiry time. Default `'1d'`. */
   readonly ttl?: Duration | undefined;
 }
 

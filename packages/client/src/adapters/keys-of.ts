@@ -4,7 +4,7 @@ import type { Bytes } from '../base/bytes.js';
 import { shownOption } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
 import { createClient } from '../connect.js';
-import { readNumber, readQuantity } from '../base/quantity.js';
+import { adviceForTime, readDuration, readNumber } from '../base/quantity.js';
 import { checkedMs, type LifetimeOptions, refuseTimestamp, TTL_MS_MAX, type WriteOptions } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 
@@ -43,9 +43,12 @@ export function ttlMsOf(ttl: unknown, unit: 'seconds' | 'milliseconds'): number 
   if (ttl === undefined) return undefined;
   const unitMs = unit === 'seconds' ? 1_000 : 1;
   const plain = typeof ttl === 'string' ? readNumber(ttl.trim()) : ttl;
-  const ms = typeof plain === 'number' ? plain * unitMs : typeof ttl === 'string' ? readQuantity(ttl, 'ms') : undefined;
+  const ms = typeof plain === 'number' ? plain * unitMs : readDuration(ttl);
   if (ms === undefined || Number.isNaN(ms))
-    throw invalidArgument('ttl', `ttl is ${shownOption(ttl)}; allowed: ${unit}, text such as '10m', or 0 for never`);
+    throw invalidArgument(
+      'ttl',
+      `ttl is ${shownOption(ttl)}; allowed: ${unit}, text such as '10m', or 0 for never${adviceForTime(ttl)}`,
+    );
   // In seconds, it may be a timestamp of either unit.
   if (typeof plain === 'number') for (const each of [1, unitMs]) refuseTimestamp('ttl', plain, each);
   // Only a plain 0 means never: a computed `${left}s` has run out.

@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import type { Duration } from '../base/quantity.js';
 import { TTL_MS_MAX } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 import {
@@ -25,7 +26,7 @@ interface Entry {
   readonly key: string;
   readonly value: unknown;
   readonly expires?: number | undefined;
-  readonly ttl?: number | string | undefined;
+  readonly ttl?: Duration | undefined;
 }
 
 type Listener = (...values: unknown[]) => void;
@@ -119,9 +120,9 @@ export class KeyvKvorum extends EventEmitter {
   /**
    * If there is no room for the value, this rejects. It also deletes the old value if both expire, because caches ignore
    * the error, and would go on serving it.
-   * @param time the expiry time in milliseconds since 1970; in Keyv 4 and 5, the time to live in milliseconds or as text
+   * @param time the expiry time in milliseconds since 1970; in Keyv 4 and 5, the time to live
    */
-  async set(key: string, value: unknown, time?: number | string): Promise<boolean> {
+  async set(key: string, value: unknown, time?: Duration): Promise<boolean> {
     const refusal = await this.#write(this.#writeOf(key, value, time));
     if (refusal !== undefined) throw refusal;
     return true;

@@ -6,6 +6,7 @@
 import { toText } from '../base/bytes.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { lossOfWriting, reportLoss } from '../base/json-losses.js';
+import type { Duration } from '../base/quantity.js';
 import type { Kv } from '../kv-interface.js';
 import { NEW_HISTORY } from '../servers/history.js';
 import type { Watch } from '../watch/watch.js';
@@ -20,13 +21,13 @@ export interface KvorumDriverOptions {
   readonly url?: string | readonly string[] | undefined;
   /** The prefix of all keys, without the colon that follows it. Each mount needs its own. */
   readonly base: string;
-  /** Time to live of items, in seconds or as text such as `'10m'`. Default: they don't expire. */
-  readonly ttl?: number | string | undefined;
+  /** Time to live of items, in seconds, as text such as `'10m'`, or as a `Temporal.Duration`. Default: they don't expire. */
+  readonly ttl?: Duration | undefined;
 }
 
 export interface ItemOptions {
-  /** Time to live, in seconds or as text such as `'10m'`. With 0 the item never expires; a negative value removes it. */
-  readonly ttl?: number | string | undefined;
+  /** Time to live, in seconds, as text such as `'10m'`, or as a `Temporal.Duration`. With 0 the item never expires; a negative value removes it. */
+  readonly ttl?: Duration | undefined;
 }
 
 interface Item {

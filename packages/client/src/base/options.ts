@@ -2,9 +2,10 @@
 import { checkOptions } from './call-options-check.js';
 import { invalidArgument } from './errors.js';
 import { HOUR_MS, integerOf, timeoutRange } from './integer-options.js';
+import type { Duration } from './quantity.js';
 import { checkTls, type TlsOption } from './tls.js';
 
-/** All times are milliseconds, or text with a unit, such as `'5s'`. */
+/** The ranges and defaults of times are in milliseconds. */
 export interface ClientOptions {
   /**
    * Whether writes carry a session and a sequence number, so that a retried write is applied only once. Without a
@@ -28,27 +29,27 @@ export interface ClientOptions {
    * The timeout of a call, including retries, unless the call sets its own. In `list`, `update` and calls for many keys, it
    * applies to each step. From 1 to 3,600,000. Default 10,000.
    */
-  readonly timeoutMs?: number | string | undefined;
+  readonly timeoutMs?: Duration | undefined;
   /**
    * A fixed timeout for one attempt of a call that can be retried. From 1 to 60,000. Default 3,000, and more if the line
    * or the server is slow but works, because a retry would add to its load.
    */
-  readonly attemptTimeoutMs?: number | string | undefined;
+  readonly attemptTimeoutMs?: Duration | undefined;
   /** Reads prefer followers in this zone, then a leader in it, then other followers. */
   readonly zone?: string | undefined;
   /** How long {@link connect} waits for the first server. From 1 to 3,600,000. Default 5,000. */
-  readonly connectTimeoutMs?: number | string | undefined;
+  readonly connectTimeoutMs?: Duration | undefined;
   /**
    * The timeout for connecting to a server, after the DNS lookup of its name. The TLS handshake gets an additional 5,000.
    * From 1 to 60,000. Default 1,000.
    */
-  readonly dialTimeoutMs?: number | string | undefined;
+  readonly dialTimeoutMs?: Duration | undefined;
   /**
    * How often to ping a server while calls wait for it, and how long to wait for the answer. A NAT or load balancer can
    * forget a connection, so one that was silent for twice this time is pinged before it is used. From 1,000 to 3,600,000.
    * Default 5,000.
    */
-  readonly keepaliveMs?: number | string | undefined;
+  readonly keepaliveMs?: Duration | undefined;
   /** The maximum number of calls in one batch. 1 turns batching off. From 1 to 1,000. Default 256. */
   readonly maxBatchOperations?: number | undefined;
   /**
@@ -62,7 +63,7 @@ export interface ClientOptions {
    */
   readonly connectionsPerServer?: number | undefined;
   /** How often to refresh the list of servers. A failure also triggers a refresh. From 100 to 3,600,000. Default 5,000. */
-  readonly refreshMs?: number | string | undefined;
+  readonly refreshMs?: Duration | undefined;
   /** The keyspace of the client's own calls; `keyspace()` gives others. Default `'default'`. */
   readonly keyspace?: string | undefined;
   /** Whether to use TLS, and the certificates for it. Default: as the target's scheme says, otherwise no TLS. */

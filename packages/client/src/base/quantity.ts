@@ -3,6 +3,20 @@
  * matter. A time may be as a program prints it: `-1m3.5s` or `12µs` (Go), `1e-06s` (Python), `PT1M3.5S` (Java).
  */
 
+/** A `Temporal.Duration`, also one of a polyfill. TypeScript 5 has no `Temporal`, so this type does not name it. */
+export interface TemporalDuration {
+  readonly [Symbol.toStringTag]: 'Temporal.Duration';
+  /** Its text in ISO 8601, such as `PT10M`. */
+  toString(): string;
+}
+
+/**
+ * Milliseconds; text with units: `'250ms'`, `'30s'`, `'10m'`, `'12h'`, `'7d'`, `'1h30m'`; or a `Temporal.Duration`
+ * without months and years. A day has 24 hours, and a week 7 days. Text without a unit means milliseconds, and causes a
+ * warning. A timestamp is refused.
+ */
+export type Duration = number | string | TemporalDuration;
+
 export type Unit = 'bytes' | 'bytesPerSecond' | 'ms' | 'count';
 
 /** A lower number is never taken for a timestamp. It is in 2001; fake timers begin at 0, close to every short time. */
@@ -47,6 +61,7 @@ const timeUnits: ReadonlyMap<string, number> = new Map([
   ['m', 60_000],
   ['h', 3_600_000],
   ['d', 86_400_000],
+  ['w', 604_800_000],
 ]);
 
 const unitsOf: Record<Unit, ReadonlyMap<string, number>> = {
@@ -68,8 +83,11 @@ const NUMBER = '(?:\\d{1,19}(?:\\.\\d{1,32})?|\\.\\d{1,32})(?:e[+-]?\\d{1,2})?';
 const LETTER = '[a-z\\u00b5\\u03bc]';
 const whole = new RegExp(`^([+-]?)(${NUMBER}) ?(${LETTER}*)$`, 'i');
 const compound = new RegExp(`^[+-]?(?:${NUMBER}${LETTER}+){2,7}$`, 'i');
-/** ISO 8601 from days down, because months have no fixed length. Java gives each part its own sign. */
-const isoTime = new RegExp('^[+-]?P(?!$)(?:#D)?(?:T(?!$)(?:#H)?(?:#M)?(?:#S)?)?$'.replaceAll('#', `-?${NUMBER}`), 'i');
+/** ISO 8601 from weeks down, because months have no fixed length. Java gives each part its own sign. */
+const isoTime = new RegExp(
+  '^[+-]?P(?!$)(?:#W)?(?:#D)?(?:T(?!$)(?:#H)?(?:#M)?(?:#S)?)?$'.replaceAll('#', `-?${NUMBER}`),
+  'i',
+);
 const part = new RegExp(`(-?${NUMBER})(${LETTER}+)`, 'gi');
 
 /** A number without a unit, in any form that YAML allows: `0.5`, `.5`, `5e-1`, `0x10`. */
@@ -92,6 +110,33 @@ export function readQuantity(given: string, unit: Unit): number | undefined {
   if (unit !== 'ms') return undefined;
   if (isoTime.test(text)) return sumOfTimes(text.replace(/t/i, ''));
   return compound.test(text) ? sumOfTimes(text) : undefined;
+}
+
+/** A {@link Duration} in milliseconds, not rounded. Undefined for anything else. */
+export function readDuration(given: unknown): number | undefined {
+  if (typeof given === 'number') return given;
+  const text = timeAsText(given);
+  return typeof text === 'string' ? readQuantity(text, 'ms') : undefined;
+}
+
+/** Turns a `Temporal.Duration` into its text, such as `PT10M`, and returns other values unchanged. */
+export function timeAsText(given: unknown): unknown {
+  return kindOf(given) === 'Temporal.Duration' ? String(given) : given;
+}
+
+/** Ends the message that refuses a time, if the value is a likely mistake. */
+export function adviceForTime(given: unknown): string {
+  const kind = kindOf(given);
+  if (kind === 'Temporal.Instant' || kind === 'Temporal.ZonedDateTime')
+    return '. For the time until a moment, pass Temporal.Now.instant().until(moment)';
+  if (kind === 'Object') return '. For an object such as { minutes: 10 }, pass Temporal.Duration.from(object)';
+  const hasMonths = kind === 'Temporal.Duration' && /^[^T]*[YM]/.test(String(given));
+  return hasMonths ? '. Months and years have no fixed length, so use days' : '';
+}
+
+/** Unlike `instanceof`, this knows the classes of polyfills and other realms, and works in a browser without Temporal. */
+function kindOf(given: unknown): string {
+  return Object.prototype.toString.call(given).slice('[object '.length, -1);
 }
 
 /** A time in whole milliseconds. Undefined if the text is not valid. */

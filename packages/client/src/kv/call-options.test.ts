@@ -3,10 +3,11 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import type { Client } from '../client.js';
 import type { ClientError } from '../base/errors.js';
+import type { Duration } from '../base/quantity.js';
 import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { type Duration, durationMs, readFields, timeoutOf, writeFields, type WriteOptions } from './call-options.js';
+import { durationMs, readFields, timeoutOf, writeFields, type WriteOptions } from './call-options.js';
 
 test('a condition with the value undefined is refused: the write would be unconditional', () => {
   const refused = { code: 'INVALID_ARGUMENT', field: 'ifModRevision' };

@@ -4,7 +4,7 @@ import type { IncrementRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 import { checkRevision } from '../base/bytes.js';
 import { checkOptions, shownOption } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
-import { readNumber, readQuantity, TIMESTAMP_MIN, wholeMs } from '../base/quantity.js';
+import { adviceForTime, type Duration, readDuration, readNumber, TIMESTAMP_MIN, wholeMs } from '../base/quantity.js';
 import { checkTimeout } from '../base/integer-options.js';
 import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
@@ -13,7 +13,7 @@ import { Lane, type LaneIndex } from '../servers/endpoint.js';
 export interface CallOptions {
   /** Aborting this signal rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined;
-  /** Time limit of the call, including retries: milliseconds, or text such as `'5s'`. */
+  /** Time limit of the call, including retries, such as `'5s'`. */
   readonly timeoutMs?: Duration | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface ReadOptions extends CallOptions {
    * `linearizable` (default): sees every write that was acknowledged before the read began. `serializable`: the local
    * data of any server, without a quorum. `maxStalenessMs`: local data that is at most this old.
    */
-  readonly consistency?: 'linearizable' | 'serializable' | { readonly maxStalenessMs: number } | undefined;
+  readonly consistency?: 'linearizable' | 'serializable' | { readonly maxStalenessMs: Duration } | undefined;
   /** Read an old revision instead of the newest. */
   readonly revision?: number | undefined;
 }
@@ -38,9 +38,6 @@ export interface WriteOptions extends CallOptions {
   /** Write only if the key does not exist. */
   readonly ifAbsent?: boolean | undefined;
 }
-
-/** Milliseconds, or text with units: `'250ms'`, `'30s'`, `'10m'`, `'12h'`, `'7d'`, `'1h30m'`. Text without a unit means milliseconds, and causes a warning. A timestamp is refused. */
-export type Duration = number | string;
 
 /** How long a key lives. By default it does not expire. */
 export interface LifetimeOptions {
@@ -108,11 +105,12 @@ export function readFields(options: ReadOptions, names = readNames): ReadFields 
     const allowed = "'linearizable', 'serializable' or { maxStalenessMs }";
     throw invalidArgument('consistency', `consistency is ${String(consistency)}; allowed: ${allowed}`);
   }
-  const { maxStalenessMs } = consistency;
-  if (Number.isFinite(maxStalenessMs) && maxStalenessMs > 0 && maxStalenessMs <= STALENESS_MS_MAX) {
+  const given = consistency.maxStalenessMs;
+  const maxStalenessMs = readDuration(given) ?? Number.NaN;
+  if (maxStalenessMs > 0 && maxStalenessMs <= STALENESS_MS_MAX) {
     return { consistency: Consistency.MAX_STALENESS, maxStalenessMs: wholeMs(maxStalenessMs), revision: asOf };
   }
-  const message = `maxStalenessMs is ${String(maxStalenessMs)}; allowed: an integer from 1 to ${STALENESS_MS_MAX}`;
+  const message = `maxStalenessMs is ${shownOption(given)}; allowed: an integer from 1 to ${STALENESS_MS_MAX}${adviceForTime(given)}`;
   throw invalidArgument('consistency', message);
 }
 
@@ -175,19 +173,19 @@ export function incrementFields({
 
 /** Rounds fractions. With an `msMin` of 0 it is a time to wait, and a negative one means now. */
 export function durationMs(field: string, duration: Duration, msMin = 1): number {
-  const read = typeof duration === 'string' ? readQuantity(duration, 'ms') : duration;
+  const read = readDuration(duration);
   const ms = read !== undefined && Number.isFinite(read) ? Math.max(0, wholeMs(read)) : Number.NaN;
   if (ms >= msMin && ms <= TTL_MS_MAX) {
-    if (ms > TIMESTAMP_MIN) refuseTimestamp(field, duration);
+    if (ms > TIMESTAMP_MIN && typeof duration !== 'object') refuseTimestamp(field, duration);
     if (typeof duration === 'string' && ms > 0) warnIfWithoutUnit(field, duration, ms);
     return ms;
   }
   const allowed = `${msMin} ms to 100 years, in milliseconds or like '30s', '10m', '12h', '7d'`;
-  throw invalidArgument(field, `${field} is ${shownOption(duration)}; allowed: ${allowed}`);
+  throw invalidArgument(field, `${field} is ${shownOption(duration)}; allowed: ${allowed}${adviceForTime(duration)}`);
 }
 
 /** A ttl of `Date.now() + 600_000` would last for decades. Text with a unit is never taken for a timestamp. */
-export function refuseTimestamp(field: string, given: Duration, unitMs = 1): void {
+export function refuseTimestamp(field: string, given: number | string, unitMs = 1): void {
   const ms = Number(given) * unitMs;
   if (!(ms > TIMESTAMP_MIN && Math.abs(ms - Date.now()) < YEAR_MS)) return;
   const days = Math.round(ms / DAY_MS);

@@ -16,6 +16,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { type KeyValue, keyValueOf } from '../base/key-value.js';
+import type { Duration } from '../base/quantity.js';
 import { traceMethods } from '../base/spans.js';
 import {
   type GetOperation,
@@ -30,7 +31,6 @@ import { Lane } from '../servers/endpoint.js';
 import {
   type CallOptions,
   checkCallOptions,
-  type Duration,
   durationMs,
   incrementFields,
   type IncrementOptions,
@@ -232,6 +232,7 @@ function expiryOf(ttl: Duration): Init<Pick<ExpireRequest, 'ttlMs' | 'never'>> {
   try {
     return { ttlMs: durationMs('ttl', ttl) };
   } catch (error) {
-    throw error instanceof ClientError ? invalidArgument('ttl', `${error.message}, or 'never'`) : error;
+    const isPlain = error instanceof ClientError && typeof ttl !== 'object';
+    throw isPlain ? invalidArgument('ttl', `${error.message}, or 'never'`) : error;
   }
 }

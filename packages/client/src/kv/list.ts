@@ -22,6 +22,7 @@ import { Deferred } from '../base/deferred.js';
 import type { ClientDeps } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { KeyValue, listedRow } from '../base/key-value.js';
+import type { Duration } from '../base/quantity.js';
 import { tracedPages } from '../base/spans.js';
 import type { KeyOrder } from '../calls/key-order.js';
 import { spanOf } from '../calls/key-span.js';
@@ -30,7 +31,7 @@ import { Lane, type LaneIndex } from '../servers/endpoint.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
 import { ORDER_LEVEL } from '../servers/resolver.js';
 import type { Servers } from '../servers/servers.js';
-import { type Duration, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
+import { listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyList, type ListPosition } from './key-list.js';
 import type { VerbDeps } from './verb-deps.js';
 

@@ -5,8 +5,9 @@
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
+import type { Duration } from '../base/quantity.js';
 import { type SpanSource, traced } from '../base/spans.js';
-import { type Duration, durationMs } from '../kv/call-options.js';
+import { durationMs } from '../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, type Outcome } from './candidate.js';
 import { Candidates } from './candidates.js';

@@ -14,7 +14,8 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { LinkedSet } from '../base/linked-set.js';
-import { type CallOptions, checkedMs, type Duration, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
+import type { Duration } from '../base/quantity.js';
+import { type CallOptions, checkedMs, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
 import { checkCount, checkName, needsNewKeys, type RecipeDeps, refuseCache } from './recipe.js';
 

@@ -2,6 +2,7 @@
  * The cluster service of a node: combines what the node sees with the reports of other nodes, and writes changes to the
  * registry.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Survey } from './health/recent-health.js';
 import { waitUntil } from '../env/wait-until.js';
@@ -18,8 +19,14 @@ import type {
 } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
 import { RegistryError } from '../registry/registry-error.js';
-import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../registry/settings.js';
-import { readTimeout, type Timeout } from '../options/timeout.js';
+import {
+  type ClusterSettings,
+  readSettings,
+  showSettings,
+  suggestSettings,
+  type SettingsChange,
+} from '../registry/settings.js';
+import { readTimeout } from '../options/timeout.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { answerStop, askedNodes } from './health/can-stop.js';
@@ -76,7 +83,7 @@ export class NodeClusterService implements ClusterService {
    * Callers that ask at the same time share one report: a node answers few calls at a time, and would look unreachable
    * otherwise.
    */
-  async health(timeout?: Timeout): Promise<ClusterHealth> {
+  async health(timeout?: Duration): Promise<ClusterHealth> {
     const timeoutMs = timeout === undefined ? undefined : readTimeout(timeout);
     const known = this.#reports.get(timeoutMs);
     if (known !== undefined) return known;
@@ -153,11 +160,11 @@ export class NodeClusterService implements ClusterService {
     return Promise.all(members.map((member) => fetchHistory(this.#parts, member, sinceMs, HEALTH_MS_DEFAULT)));
   }
 
-  promote(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
+  promote(nodeId: number, timeoutMs: Duration = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
     return this.#change(() => this.#changes.promote(nodeId, readTimeout(timeoutMs)));
   }
 
-  demote(nodeId: number, timeoutMs?: Timeout): Promise<void> {
+  demote(nodeId: number, timeoutMs?: Duration): Promise<void> {
     return this.#change(() => this.#changes.demote(nodeId, readIfGiven(timeoutMs)));
   }
 
@@ -165,11 +172,11 @@ export class NodeClusterService implements ClusterService {
     return this.#change(() => this.#changes.unpin(nodeId));
   }
 
-  remove(nodeId: number, timeoutMs?: Timeout): Promise<void> {
+  remove(nodeId: number, timeoutMs?: Duration): Promise<void> {
     return this.#change(() => this.#changes.takeOut(nodeId, 'lost', readIfGiven(timeoutMs)));
   }
 
-  leave(nodeId: number, timeoutMs?: Timeout): Promise<void> {
+  leave(nodeId: number, timeoutMs?: Duration): Promise<void> {
     return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', readIfGiven(timeoutMs)));
   }
 
@@ -182,7 +189,7 @@ export class NodeClusterService implements ClusterService {
     return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId), 0);
   }
 
-  async transferLeader(to: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
+  async transferLeader(to: number, timeoutMs: Duration = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
     await this.#change(() => this.#transfer.handTo(to, readTimeout(timeoutMs)));
     return to;
   }
@@ -198,7 +205,7 @@ export class NodeClusterService implements ClusterService {
     });
   }
 
-  changeSettings(settings: Partial<ClusterSettings>): Promise<ClusterSettings> {
+  changeSettings(settings: SettingsChange): Promise<ClusterSettings> {
     return this.#change(async () => showSettings(await this.#parts.registry.setCluster(readSettings(settings))));
   }
 
@@ -233,6 +240,6 @@ export class NodeClusterService implements ClusterService {
   }
 }
 
-function readIfGiven(timeout: Timeout | undefined): number | undefined {
+function readIfGiven(timeout: Duration | undefined): number | undefined {
   return timeout === undefined ? undefined : readTimeout(timeout);
 }

@@ -55,6 +55,7 @@ export {
   type SetManyResult,
   type SetOptions,
   type TakeOptions,
+  type TemporalDuration,
   type Txn,
   type TxnListOptions,
   type TxnResult,

@@ -1,5 +1,5 @@
 /** A node for programs that embed it: the key methods of a client, and the life cycle of the node. */
-import type { ClientDeps, ClientOptions, Kv } from '@kvorum/client';
+import type { ClientDeps, ClientOptions, Duration, Kv } from '@kvorum/client';
 import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { requireNode } from '@kvorum/client/internal/node/require-node.js';
@@ -101,7 +101,7 @@ class EmbeddedNode extends Client implements KvorumNode {
     return this.#node.status();
   }
 
-  ready(timeoutMs?: number | string): Promise<void> {
+  ready(timeoutMs?: Duration): Promise<void> {
     return this.#node.ready(timeoutMs);
   }
 

@@ -4,12 +4,12 @@
  *
  * Types only.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import type { Warning } from '../env/warnings.js';
-import type { Timeout } from '../options/timeout.js';
 import type { GossipKeyService } from './gossip-keys/gossip-key-service.js';
 import type { KeyspaceInfo, KeyspaceService } from './keyspace-service.js';
 import type { NodeRow, RemovedRow } from '../registry/registry.js';
-import type { ClusterSettings } from '../registry/settings.js';
+import type { ClusterSettings, SettingsChange } from '../registry/settings.js';
 
 /** A node of the cluster. */
 export interface ClusterMember extends Omit<NodeRow, 'room'> {
@@ -192,7 +192,7 @@ export interface ClusterService {
   /** The members as this node knows them. Needs no quorum. */
   members(): Promise<ClusterView>;
   /** Asks every node, and says what needs attention. */
-  health(timeoutMs?: Timeout): Promise<ClusterHealth>;
+  health(timeoutMs?: Duration): Promise<ClusterHealth>;
   /** Whether every shard keeps a working majority without these nodes. It changes and reserves nothing. */
   canStop(question: StopQuestion): Promise<StopAnswer>;
   /** Whether the other nodes have room for the replicas of these. It changes and reserves nothing. */
@@ -200,26 +200,26 @@ export interface ClusterService {
   /** The last hour of each node, limited to what is later than `sinceMs` of the wall clock. */
   history(sinceMs?: number): Promise<readonly MemberHistory[]>;
   /** Makes a learner a voter and pins it as one. Resolves when this is done. */
-  promote(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  promote(nodeId: number, timeoutMs?: Duration): Promise<void>;
   /**
    * The reverse, which also moves the node's placed replicas to other nodes. Like `remove` and `leave`, it waits for as
    * long as they move, unless `timeoutMs` is given.
    */
-  demote(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  demote(nodeId: number, timeoutMs?: Duration): Promise<void>;
   /** Removes the pin of `promote` or `demote`, so that the cluster decides again. Resolves when this is saved. */
   unpin(nodeId: number): Promise<void>;
   /** Removes a node that is gone for good. Resolves when no shard has it any more. */
-  remove(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  remove(nodeId: number, timeoutMs?: Duration): Promise<void>;
   /** The node itself asks to leave; refused if other nodes cannot take its vote or its replicas. */
-  leave(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  leave(nodeId: number, timeoutMs?: Duration): Promise<void>;
   /** Makes a leaving node active again. Resolves when this is saved. */
   cancelLeave(nodeId: number): Promise<void>;
   /** For all shards. Resolves with the new leader of the default keyspace. */
-  transferLeader(to: number, timeoutMs?: Timeout): Promise<number>;
+  transferLeader(to: number, timeoutMs?: Duration): Promise<number>;
   /** 1, 3, 5 or 7; or `auto`, which keeps the number, and raises it with the replicas of keyspaces. */
   setWantedVoters(wantedVoters: number | 'auto'): Promise<void>;
   /** Settings of the whole cluster, as of the last acknowledged change. */
   settings(): Promise<ClusterSettings>;
   /** Changes the given settings; resolves with all. */
-  changeSettings(settings: Partial<ClusterSettings>): Promise<ClusterSettings>;
+  changeSettings(settings: SettingsChange): Promise<ClusterSettings>;
 }

@@ -4,9 +4,9 @@
  *
  * Types only.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { CacheCounts } from '@kvorum/core/kv/read-types.js';
-import type { Timeout } from '../options/timeout.js';
 import type { KeyspaceChange } from '../placement/keyspace-changes.js';
 import type { QuotaOptions } from '../placement/quotas.js';
 
@@ -135,7 +135,7 @@ export interface Rebalance {
 
 export interface KeyspaceWaitOptions {
   /** Default: 30 s. After that, the change continues in the background. */
-  readonly timeoutMs?: Timeout | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /** The settings of a new keyspace. */

@@ -3,6 +3,7 @@
  *
  * Longer than 400 lines because every part of the node has something to report.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
 import { type CollectDeps, collectMetrics } from './collect-metrics.js';
@@ -30,7 +31,7 @@ import type { Admission } from '../service/gate/admission.js';
 import { LEADER_EXPECTED_TIMEOUTS } from '../service/node-position.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
-import { readTimeout, type Timeout } from '../options/timeout.js';
+import { readTimeout } from '../options/timeout.js';
 import { hasReserve, isNodeFull } from './budget.js';
 import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
@@ -174,7 +175,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   /** Waits until the node serves. Requests to a placed replica that is catching up wait for it by themselves. */
-  async ready(timeoutMs?: Timeout): Promise<void> {
+  async ready(timeoutMs?: Duration): Promise<void> {
     const { defaultShard, env, lifecycle, membership, options } = this.#deps;
     const { clock } = env;
     // The first election begins after up to two election timeouts, and a split vote takes as long again.

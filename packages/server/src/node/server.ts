@@ -1,10 +1,10 @@
 /** A running node, for programs that embed it. */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import type { RecoverOptions } from '../recovery/recover-keyspace.js';
 import type { KeyspaceRecovery } from '../recovery/recovery-plan.js';
 import type { LoadedKeyspace, RestoreOptions } from '../recovery/restore-keyspace.js';
 import type { ClusterService } from '../membership/cluster-service.js';
-import type { Timeout } from '../options/timeout.js';
 import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
 import type { Audit } from '../service/audit/audit.js';
@@ -73,7 +73,7 @@ export interface Server {
    * Resolves once a linearizable read succeeds; rejects with a `KvorumError` after `timeoutMs` (default: the request
    * timeout, or five election timeouts if that is longer, up to a minute).
    */
-  ready(timeoutMs?: Timeout): Promise<void>;
+  ready(timeoutMs?: Duration): Promise<void>;
   /** Finishes running requests, flushes, and closes everything. Idempotent. */
   close(): Promise<void>;
   /** Resolves after `close()`; rejects with a `NodeFailedError` if the node stopped by itself. */
@@ -175,7 +175,7 @@ export class LocalNode implements Server {
     return this.#node.membership.registry.local().placement.keyspaces.get(keyspace)?.id ?? 0;
   }
 
-  ready(timeoutMs?: Timeout): Promise<void> {
+  ready(timeoutMs?: Duration): Promise<void> {
     return this.#node.info.ready(timeoutMs);
   }
 

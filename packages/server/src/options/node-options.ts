@@ -4,6 +4,7 @@
  *
  * Types only.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import type { optionTable, OptionValues } from './option-table.js';
 
 /**
@@ -76,7 +77,7 @@ export interface NodeOptions {
    * A voter that is dead for longer than this many ms is replaced if another node is available, 1,000 to 604,800,000.
    * Default 10 minutes.
    */
-  readonly deadNodeGraceMs?: number | undefined;
+  readonly deadNodeGraceMs?: Duration | undefined;
   /**
    * `close()` leaves the cluster for good if another node can replace this one; otherwise the node only stops. Default
    * false.
@@ -191,12 +192,12 @@ export interface NodeOptions {
   readonly tracing?: boolean | undefined;
 
   /** A leader's heartbeat interval in ms, 10 to 10,000. Default 100. */
-  readonly heartbeatMs?: number | undefined;
+  readonly heartbeatMs?: Duration | undefined;
   /**
    * A follower that hears no leader for this time (randomized up to twice) starts an election. At least 3 ×
    * `heartbeatMs`. Default 700.
    */
-  readonly electionTimeoutMs?: number | undefined;
+  readonly electionTimeoutMs?: Duration | undefined;
   /**
    * How a leader proves for linearizable reads that it still leads. `readIndex` (default) asks a majority, and needs no
    * clocks. `lease`: a majority promises to elect nobody else for some time, so that reads need not ask. That is
@@ -210,11 +211,11 @@ export interface NodeOptions {
    */
   readonly clockDriftBound?: number | undefined;
   /** Time limit of a request in ms, 100 to 60,000. Default 5,000. */
-  readonly requestTimeoutMs?: number | undefined;
+  readonly requestTimeoutMs?: Duration | undefined;
   /** Time limit of a connection to another node, 10 to 60,000 ms. Default 1,000. */
-  readonly connectTimeoutMs?: number | undefined;
+  readonly connectTimeoutMs?: Duration | undefined;
   /** How long `close()` waits for open requests, 0 to 600,000 ms. Default 5,000. */
-  readonly drainTimeoutMs?: number | undefined;
+  readonly drainTimeoutMs?: Duration | undefined;
 
   /** Size of one write-ahead log segment in bytes, 4 KiB to 1 GiB. Default 16 MiB. */
   readonly walSegmentBytes?: number | undefined;
@@ -235,11 +236,11 @@ export interface NodeOptions {
   /** With less free disk space, writes are refused with NO_SPACE; deletes still work. Default 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
   /** Time between background checks of the stored data for damage, at least 1 s; or `off`. Default 6 hours. */
-  readonly storeCheckIntervalMs?: number | 'off' | undefined;
+  readonly storeCheckIntervalMs?: Duration | 'off' | undefined;
   /** Where the node writes verified backups of the whole cluster: a directory, or `s3://BUCKET/PREFIX`. Default: none. */
   readonly backupDir?: string | undefined;
   /** Time between those backups, such as `'6h'`, or in milliseconds; at least 1 s. Default 1 day. */
-  readonly backupEvery?: number | string | undefined;
+  readonly backupEvery?: Duration | undefined;
   /** How many of its backups the node keeps, 1 to 10,000; or `all`. Default: 7, and one for each of the last seven days. */
   readonly backupKeep?: number | 'all' | undefined;
   /** Public keys of age (`age1…`), for which those backups are encrypted. Default: none. */

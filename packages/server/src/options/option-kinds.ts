@@ -7,6 +7,7 @@ import {
   readNumber,
   readQuantity,
   showQuantity,
+  timeAsText,
   type Unit,
   unitWords,
 } from '@kvorum/client/internal/base/quantity.js';
@@ -52,7 +53,8 @@ export function integer(min: number, max: number, unit: Unit): OptionKind<number
     placeholder: placeholders[unit],
     range: { min, max },
     read(given) {
-      const value = typeof given === 'string' ? readText(given) : given;
+      const plain = unit === 'ms' ? timeAsText(given) : given;
+      const value = typeof plain === 'string' ? readText(plain) : plain;
       return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
         ? { value }
         : undefined;

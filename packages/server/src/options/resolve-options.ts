@@ -2,6 +2,7 @@
  * Completes and checks the given options, or reports everything that is wrong with them. The only place that adds
  * defaults and checks ranges.
  */
+import { adviceForTime } from '@kvorum/client/internal/base/quantity.js';
 import type { Address } from '../env/network.js';
 import { formatAddress } from './address.js';
 import { brokenBackupRules, type GivenBackupOptions, givenBackupOptions } from './backup-options.js';
@@ -108,7 +109,8 @@ function refusalOf(name: string, given: unknown, kind: OptionKind<unknown>): Opt
   const reason = kind.refusal?.(given);
   if (reason !== undefined) return optionProblem(name, HIDDEN, allowed, reason);
   const likeness = kind.slip?.(given);
-  if (likeness === undefined && kind.isSecret !== true) return notAllowed(name, given, allowed);
+  if (likeness === undefined && kind.isSecret !== true)
+    return notAllowed(name, given, allowed + (kind.placeholder.startsWith('duration') ? adviceForTime(given) : ''));
   if (likeness === undefined)
     return optionProblem(name, HIDDEN, allowed, `the value (not shown) is invalid; allowed: ${allowed}`);
   return optionProblem(

@@ -2,6 +2,7 @@
  * Cluster-wide settings: fields of the cluster's registry row, in human-readable form. New clusters get
  * {@link newClusterSettings}; a cluster without settings keeps all history, as earlier versions did. Pure.
  */
+import { adviceForTime, type TemporalDuration, timeAsText } from '@kvorum/client/internal/base/quantity.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { KvorumError } from '@kvorum/protocol';
 import { integer, type OptionKind } from '../options/option-kinds.js';
@@ -26,6 +27,14 @@ export interface ClusterSettings {
   readonly history: string;
   /** Size that history may always have, whatever its age: `64MiB`. */
   readonly historyBytes: string;
+}
+
+/** The settings to change. */
+export interface SettingsChange {
+  /** How long history is kept, or `everything`. */
+  readonly history?: string | TemporalDuration;
+  /** Size that history may always have, whatever its age: `64MiB`. */
+  readonly historyBytes?: string;
 }
 
 const HOUR_MS = 3_600_000;
@@ -71,7 +80,7 @@ const DECIDE_HISTORY =
 /**
  * Converts the given settings for the row. Fails with INVALID_ARGUMENT, which names the setting and what is allowed.
  */
-export function readSettings({ history, historyBytes }: Partial<ClusterSettings>): SettingFields {
+export function readSettings({ history, historyBytes }: SettingsChange): SettingFields {
   return {
     ...(history === undefined ? {} : { historyMs: readHistory(history) }),
     ...(historyBytes === undefined
@@ -80,9 +89,15 @@ export function readSettings({ history, historyBytes }: Partial<ClusterSettings>
   };
 }
 
-function readHistory(text: string): number {
+function readHistory(given: string | TemporalDuration): number {
+  const text = String(timeAsText(given));
   if (wordsForEverything.test(text.trim())) return 0;
-  return read('history', text, historyKind, `a time from 1s to 3650d, such as 10m or 1h; or "${EVERYTHING}"`);
+  return read(
+    'history',
+    text,
+    historyKind,
+    `a time from 1s to 3650d, such as 10m or 1h; or "${EVERYTHING}"${adviceForTime(given)}`,
+  );
 }
 
 function read(field: keyof ClusterSettings, text: string, kind: OptionKind<number>, allowed: string): number {

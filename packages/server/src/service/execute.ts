@@ -2,6 +2,7 @@
  * The one path of all requests to a keyspace. Every interface decodes a request and calls `execute` with a row of
  * `operations.ts`. What applies to all operations is a step here.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import type { KvorumError } from '@kvorum/protocol';
 import type { Caller } from '../rights/caller.js';
 import type { Receiver } from './answer-room.js';
@@ -24,7 +25,7 @@ export interface Call {
   readonly keyspace: string;
   readonly caller: Caller;
   /** Time until the caller's deadline; undefined: the node's request timeout. */
-  readonly timeoutMs: number | string | undefined;
+  readonly timeoutMs: Duration | undefined;
   /** The history id that the caller knows the keyspace by. For `default`, the interfaces check it themselves. */
   readonly historyId?: string | undefined;
   /** Sends the request as it is to the shard of this slot. Never from a client: its keys are not checked. */

@@ -3,6 +3,7 @@
  *
  * Longer than 400 lines because it is the reference of `node.kv` and `node.status()`, with a comment on each field.
  */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import type { ClaimOperation } from '@kvorum/core/kv/claims/claim.js';
 import type {
   Compare,
@@ -57,7 +58,7 @@ export interface ReadOptions {
   /** Read the state at this revision (≥ 1). Default: the newest. */
   readonly revision?: number | undefined;
   /** Fails with TIMEOUT after this time; default: the node's request timeout. */
-  readonly timeoutMs?: number | string | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 export interface GetOptions extends ReadOptions {
@@ -92,7 +93,7 @@ export interface WriteOptions {
   /** Only if the key does not exist. A delete then changes nothing, and is a check in the order of writes. */
   readonly ifAbsent?: boolean | undefined;
   /** Fails with TIMEOUT after this time; default: the node's request timeout. */
-  readonly timeoutMs?: number | string | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /** When a key expires. By default it does not. */
@@ -315,7 +316,7 @@ export interface BackupOptions {
   /** `linearizable` (default): all writes acknowledged before the call; `serializable`: what this node has applied. */
   readonly consistency?: 'linearizable' | 'serializable';
   /** Time limit until the stream starts; default: the node's request timeout. */
-  readonly timeoutMs?: number | string | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /** Keyspaces with their history, each at one revision, as a stream in the backup format. */
@@ -371,7 +372,7 @@ export interface WatchOptions {
   /** An object that identifies the caller's connection, for the limit `WATCHES_PER_CONNECTION_MAX`. */
   readonly connection?: object | undefined;
   /** Time limit until the watch has started. */
-  readonly timeoutMs?: number | string | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /**

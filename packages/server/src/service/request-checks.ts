@@ -3,6 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
+import { type Duration, timeAsText } from '@kvorum/client/internal/base/quantity.js';
 import { earlierWritesMax, keyBytesMax, type KvorumError } from '@kvorum/protocol';
 import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
@@ -338,12 +339,11 @@ export function checkRevision(revision: unknown, field: string): void {
 }
 
 /** Returns it in milliseconds. */
-export function checkTimeout(given: unknown): number | undefined {
+export function checkTimeout(given: Duration | undefined): number | undefined {
   if (given === undefined) return undefined;
-  const timeoutMs = typeof given === 'string' ? readTimeout(given) : given;
-  if (typeof timeoutMs === 'number' && timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS_MAX) return timeoutMs;
-  const allowed = `1 to ${REQUEST_TIMEOUT_MS_MAX} ms`;
-  throw refused('timeoutMs', `timeoutMs is ${show(given)}`, allowed);
+  const timeoutMs = readTimeout(given);
+  if (timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS_MAX) return timeoutMs;
+  throw refused('timeoutMs', `timeoutMs is ${show(timeAsText(given))}`, `1 to ${REQUEST_TIMEOUT_MS_MAX} ms`);
 }
 
 function checkRead(options: ReadOptions): void {

@@ -58,7 +58,7 @@ export async function startCluster(
     nodes.set(id, node);
     return node;
   };
-  const electionsMs = 10_000 + 6 * (options.electionTimeoutMs ?? fastTimings.electionTimeoutMs);
+  const electionsMs = 10_000 + 6 * Number(options.electionTimeoutMs ?? fastTimings.electionTimeoutMs);
   const cluster: TestCluster = {
     depsOf: (id) => (typeof deps === 'function' ? deps(id) : deps),
     nodes,

@@ -4,7 +4,8 @@
  */
 import { toBytes } from '../../base/bytes.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
-import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
+import type { Duration } from '../../base/quantity.js';
+import { type CallOptions, durationMs } from '../../kv/call-options.js';
 import { checkCount } from '../recipe.js';
 import { type OwnOptions, PRIORITY_MAX } from './job-keys.js';
 
@@ -119,7 +120,8 @@ export function checkJobOptions({
       `priority is ${given}; allowed: an integer from 0 (last) to ${PRIORITY_MAX} (first)`,
     );
   }
-  if (typeof backoff === 'function' || typeof backoff === 'object') {
+  // The classes of Temporal have a tag. Another object is likely one of BullMQ, such as `{ type: 'exponential' }`.
+  if (typeof backoff === 'function' || (typeof backoff === 'object' && !backoff?.[Symbol.toStringTag])) {
     const message =
       "the backoff of a job must be a time, such as '30s'; for one that grows, give the workers a function in kv.queue(name, { backoff })";
     throw invalidArgument('backoff', message);

@@ -13,7 +13,8 @@ import { checkOptions } from '../../base/call-options-check.js';
 import { isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
-import { checkedMs, type Duration, durationMs } from '../../kv/call-options.js';
+import type { Duration } from '../../base/quantity.js';
+import { checkedMs, durationMs } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkCount, pause, type RecipeDeps } from '../recipe.js';
 

@@ -26,6 +26,7 @@ export type RepeatingJob<T = unknown> = Schedule<number> &
   JobOptions & {
     readonly name: string;
     readonly value: T;
+    readonly backoff?: number | undefined;
     /** Missing for the default. */
     readonly overlap?: 'skip';
     /** The next tick, in milliseconds since 1970. It is in the past if no worker has run since then. */

@@ -4,7 +4,8 @@
  */
 import { Cron } from 'croner';
 import { invalidArgument } from '../../base/errors.js';
-import { type Duration, durationMs } from '../../kv/call-options.js';
+import type { Duration } from '../../base/quantity.js';
+import { durationMs } from '../../kv/call-options.js';
 
 /** When a job repeats: either `every` or `cron`. */
 export type Schedule<Time = Duration> =

@@ -8,7 +8,8 @@
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
 import { checkTimeout } from '../../base/integer-options.js';
-import { checkedMs, type Duration, durationMs } from '../../kv/call-options.js';
+import type { Duration } from '../../base/quantity.js';
+import { checkedMs, durationMs } from '../../kv/call-options.js';
 import { checkCount, isCacheRefusal, pause, type RecipeDeps } from '../recipe.js';
 import { Line } from './batches.js';
 import { refusingCallbacks } from './callback-handler.js';

@@ -12,7 +12,7 @@ import type {
   StopQuestion,
 } from '../cluster-service.js';
 import type { KeyspaceService } from '../keyspace-service.js';
-import { type ClusterSettings, readSettings, showSettings } from '../../registry/settings.js';
+import { type ClusterSettings, readSettings, showSettings, type SettingsChange } from '../../registry/settings.js';
 import { FakeGossipKeys } from './fake-gossip-keys.js';
 
 export class FakeClusterService implements ClusterService {
@@ -120,7 +120,7 @@ export class FakeClusterService implements ClusterService {
     return Promise.resolve(this.now);
   }
 
-  async changeSettings(settings: Partial<ClusterSettings>): Promise<ClusterSettings> {
+  async changeSettings(settings: SettingsChange): Promise<ClusterSettings> {
     this.asked.push(['changeSettings', settings]);
     this.#fail();
     this.now = showSettings({ ...readSettings(this.now), ...readSettings(settings) });
