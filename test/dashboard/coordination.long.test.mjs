@@ -69,7 +69,7 @@ test('coordination shows who holds, waits and leads, also below a prefix', { ski
   await (await waiting).release();
 });
 
-test('a holder has the time of its call, and one of 0.6.0 or etcd has none', { skip }, async (t) => {
+test('a holder has the time of its call, and one in old data or of etcd has none', { skip }, async (t) => {
   const askedAt = new Date(2026, 4, 1, 2, 30).toISOString();
   await node.setMany({
     'old/locks/a/~00000000000000ff-1': '',
@@ -100,7 +100,7 @@ for (const limit of [1, 2]) {
     page.on('dialog', (dialog) => (questions.push(dialog.message()) === 1 ? dialog.dismiss() : dialog.accept()));
     await release.click();
     assert.match(questions[0], new RegExp(`report below limit${limit}/, held by \\S+ pid ${process.pid} `));
-    assert.match(questions[0], /next in line starts at once.* up to its ttl \(3 s\).* 0\.6\.0 .*for ever/);
+    assert.match(questions[0], /next in line starts at once.* up to its ttl \(3 s\).* etcd for ever/);
     assert.equal((await tokensOf(stuck, 'locks/')).length, limit + 1);
     const lost = once(shown.signal, 'abort');
     await release.click();

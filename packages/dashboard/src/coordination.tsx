@@ -105,7 +105,7 @@ function Claims({ folder, isLock }: { readonly folder: Folder; readonly isLock: 
   );
 }
 
-/** Clients of 0.6.0 and of etcd name no process. The lease tells them apart. */
+/** Clients of etcd name no process, and neither do the locks in old data. The lease tells them apart. */
 function showCandidate(row: Row, isLock: boolean): string {
   const lease = leaseOf(row);
   const id = lease === undefined ? row.key?.split('/').at(-1) : `lease ${lease}`;
@@ -122,7 +122,7 @@ function Release({ folder, name, row, lease }: Omit<Holder, 'waiting'> & { reado
   const { key, createRevision } = row;
   const what = `the lock ${showFullName(folder, name)}, held by ${showCandidate(row, true)} with the token ${createRevision}`;
   const ttl = lease ? ` (${duration(lease.ttlMs)})` : '';
-  const warning = `The next in line starts at once. The holder may go on for up to its ttl${ttl}, and a client of 0.6.0 or of etcd for ever. Stop its process first if you can.`;
+  const warning = `The next in line starts at once. The holder may go on for up to its ttl${ttl}, and a client of etcd for ever. Stop its process first if you can.`;
   const run = async (): Promise<string> => {
     if (await sendTxn(folder.keyspace, [{ key, createRevision }], [{ delete: key }])) return `Released ${what}.`;
     throw new Error('this holder no longer has the lock, so nothing was done');

@@ -1,5 +1,5 @@
 /**
- * How an export in JSON Lines shows that it is whole. Programs expect a key in every line, and 0.6.0 refuses
+ * How an export in JSON Lines shows that it is whole. Programs expect a key in every line, and 0.7.0 refuses
  * unknown fields, so its first and last line end with white space that JSON ignores. A single line has no mark.
  */
 

@@ -34,12 +34,13 @@ test('the parts of a key are read back', () => {
 test('a copy writes jobs after other keys, and then groups, but not what only looks like one', () => {
   const rows = [
     ['queues/q/parked/x', ''],
+    ['queues/q/options/x', ''],
     ['queues/q/jobs/x', ''],
     ['queues/q/groups/a', 'x:x%:a'],
     ['queues/q/groups/a', 'ann'],
   ] as const;
   assert.deepEqual(
     rows.map(([key, value]) => keys.copyPassOf(key, value)),
-    ['others', 'jobs', 'groups', 'others'],
+    ['others', 'others', 'jobs', 'groups', 'others'],
   );
 });

@@ -147,13 +147,13 @@ export function isClaimOrJobKey(key: string): boolean {
 
 /**
  * In which of three passes a copy of a queue must write this key, so that workers can run meanwhile. Jobs come after
- * their other keys: workers find a job by its key, and those of 0.6.0 delete options without one. A group comes after
- * its first job, or a worker would repair it. It is only written if it is missing, because that job may be done by then.
+ * their other keys, because workers find a job by its key. A group comes after its first job, or a worker would repair
+ * it. It is only written if it is missing, because that job may be done by then.
  */
 export function copyPassOf(key: string, value: { includes(text: string): boolean }): (typeof copyPasses)[number] {
   if (!key.includes(recipeFolders.queue)) return 'others';
   const isIn = (part: QueuePart): boolean => key.endsWith(`/${part}/`, key.lastIndexOf('/') + 1);
-  if (isIn('jobs') || isIn('options')) return 'jobs';
+  if (isIn('jobs')) return 'jobs';
   // The name of a job in a group has this.
   return isIn('groups') && value.includes('%:') ? 'groups' : 'others';
 }

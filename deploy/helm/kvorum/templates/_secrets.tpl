@@ -52,7 +52,7 @@ other, and a new password would lock out the clients of an open cluster, or not 
 {{- if $hasNone }}yes{{ end }}
 {{- end }}
 
-{{/* "value" or "extraEnv" if that gives the nodes trustNetwork, otherwise empty. The chart of 0.6.0 has only extraEnv for it. */}}
+{{/* "value" or "extraEnv" if that gives the nodes trustNetwork, otherwise empty. The stored values of older releases have it in extraEnv. */}}
 {{- define "kvorum.trustsNetwork" -}}
 {{- $source := ternary "" "value" (empty .Values.trustNetwork) }}
 {{- range .Values.extraEnv }}

@@ -52,18 +52,18 @@ const bucketFlagFor: Readonly<Record<string, string>> = {
   '--token-file': '--backup-credentials-file',
 };
 
-/** commander gives `kvorum backup` all flags that it knows. These were given, and mean nothing to its subcommand. */
-export function flagsOfParent({ parent, options }: Command): readonly string[] {
-  const given = parent?.options.filter((option) => option.attributeName() in parent.opts()) ?? [];
-  return given.flatMap(({ long }) => long ?? []).filter((flag) => !options.some(({ long }) => long === flag));
-}
-
-/** With `--endpoint` ignored, the request would go to Amazon. */
+/**
+ * commander gives `kvorum backup` all flags that it knows, also those that mean nothing to its subcommand. With
+ * `--endpoint` ignored, the request would go to Amazon.
+ */
 export function refuseFlagsOfParent(command: Command): void {
-  const [flag] = flagsOfParent(command);
+  const { parent, options } = command;
+  const given = parent?.options.filter((option) => option.attributeName() in parent.opts()) ?? [];
+  const flag = given.find(({ long }) => !options.some((own) => own.long === long))?.long;
   if (flag === undefined) return;
   const [name, like] = [command.name(), bucketFlagFor[flag]];
-  const hint = like === undefined ? `See kvorum backup ${name} --help.` : `It asks no node. For a bucket, use ${like}.`;
+  const hasLike = options.some(({ long }) => long === like);
+  const hint = hasLike ? `It asks no node. For a bucket, use ${like}.` : `See kvorum backup ${name} --help.`;
   throw usageError(`backup ${name} does not take ${flag}`, hint);
 }
 

@@ -68,8 +68,6 @@ async function fetchWhenBack(request: BackupRequest): Promise<BackupAnswer> {
 async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
   const { endpoints, timeoutMs, isSerializable, keyspace, skipUnavailable } = request;
   const query = [
-    // Without it, a node of 0.6.0 answers in format 1.
-    'format=2',
     ...(skipUnavailable === true ? ['skipUnavailable'] : []),
     ...(isSerializable === true ? ['serializable'] : []),
     ...(timeoutMs === undefined ? [] : [`timeout=${timeoutMs}`]),

@@ -175,10 +175,8 @@ async function logOut(terminal: Terminal, flags: ClientFlags): Promise<void> {
   }
   const [cause] = failures;
   if (cause !== undefined) {
-    // 0.6.0 does not know the field `token`.
-    const reason = cause.code === 'INVALID_ARGUMENT' ? 'the node is too old to end it' : cause.message;
     const hint = 'Copies of it may work for up to 12 hours. To end them, change the password: kvorum user passwd USER';
-    throw new CommandError('failed', `the login is deleted here, but not in the cluster: ${reason}`, {
+    throw new CommandError('failed', `the login is deleted here, but not in the cluster: ${cause.message}`, {
       code: cause.code,
       hint,
       cause,

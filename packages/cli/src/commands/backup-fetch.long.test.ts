@@ -14,7 +14,7 @@ test('verify says if it has not used the identity or another flag, and still suc
   assert.match(await kvorum('backup verify @plain --identity @key'), /^0 ok.*warning: the backup is not encrypted/s);
   assert.match(await kvorum('backup verify @plain --identity @key --json'), /^0 .*"encrypted":false/);
   assert.match(await kvorum('backup verify @b.age --identity @key --json'), /^0 .*"encrypted":true/);
-  assert.match(await kvorum('backup verify @plain --keyspace none'), /^0 ok.*warning: .* ignores --keyspace/s);
+  assert.match(await kvorum('backup verify @plain --keyspace none'), /^2 .*backup verify does not take --keyspace/s);
   for (const line of ['@plain', '@b.age --identity @key', '@plain --keyspace none --json'])
     assert.match(await kvorum(`backup verify ${line}`), /^0 (?!.*warning)/s, line);
 });

@@ -15,7 +15,7 @@ import {
 } from '../backup/backup-file.js';
 import { printSaved, reportBackup } from '../backup/backup-report.js';
 import { prepareUpload, type Upload } from '../backup/backup-upload.js';
-import { addBucketFlags, type BucketFlags, explainBucketFailure, flagsOfParent } from '../backup/bucket-flags.js';
+import { addBucketFlags, type BucketFlags, explainBucketFailure, refuseFlagsOfParent } from '../backup/bucket-flags.js';
 import { identityOption, readIdentities, readRecipients, recipientOption } from '../backup/encryption.js';
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
@@ -94,6 +94,7 @@ function verifyCommand(terminal: Terminal): Command {
     .option('--json', 'print JSON')
     .addHelpText('after', VERIFY_EXAMPLES)
     .action(async (file: string, own: { identity?: readonly string[] }, self: Command) => {
+      refuseFlagsOfParent(self);
       // commander may have assigned --json to the parent command.
       const isJson = self.optsWithGlobals<{ json?: boolean }>().json === true;
       const bytes = await backupBytes(file, { mayBeEncrypted: true });
@@ -101,10 +102,8 @@ function verifyCommand(terminal: Terminal): Command {
       const encrypted = own.identity && isEncrypted(file);
       if (isJson) return printJson(terminal.stdout, { file, bytes, encrypted, ...content });
       printLines(terminal.stdout, reportBackup('ok, ', content, bytes));
-      const warn = (text: string): void => printLines(terminal.stderr, [`warning: ${text}`]);
-      if (encrypted === false) warn('the backup is not encrypted, so the identity was not tried');
-      // Not refused, because 0.6.0 accepts them.
-      for (const flag of flagsOfParent(self)) warn(`backup verify ignores ${flag}; it checks the whole local file`);
+      if (encrypted === false)
+        printLines(terminal.stderr, ['warning: the backup is not encrypted, so the identity was not tried']);
     });
 }
 

@@ -131,7 +131,7 @@ test('a cache keeps its newest keys, also after a restore, and counts hits, miss
   const file = join(await temporaryDirectory(), 'backup');
   await kvorum(`backup ${file}`);
   const saved = await readFile(file);
-  assert.deepEqual([saved.readUInt32LE(24), saved.includes('"whenFull":"evict"')], [3, true], '0.6.0 can verify it');
+  assert.deepEqual([saved.readUInt32LE(24), saved.includes('"whenFull":"evict"')], [3, true], '0.7.0 can verify it');
   await kvorum('keyspace drop c --yes');
   assert.match(await kvorum(`keyspace restore ${file} c`), /^ok, restored c/);
   await put('e', '1h');

@@ -7,8 +7,11 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ClientOptions } from '../base/options.js';
 import type { Client } from '../client.js';
 import { createClient } from '../connect.js';
+import { Lane } from '../servers/endpoint.js';
 import { failure } from '../testing/client-error.js';
 import { type Fate, type FakeCall, FakeCluster } from '../testing/fake-cluster.js';
+import { Dispatcher } from './dispatcher.js';
+import { type Operation, txnMethod } from './operation.js';
 
 const addresses = ['a:1', 'b:1', 'c:1'];
 
@@ -241,7 +244,14 @@ for (const [many, few] of [
   ['transactions', 'sets'],
   ['sets', 'transactions'],
 ] as const) {
-  test(`a backlog of ${many} does not starve later ${few}`, async () => {
+  test(`a backlog of ${many} does not starve later ${few}`, async (t) => {
+    // As those of recipes, these transactions keep no order, and each is a message of its own.
+    // oxlint-disable-next-line typescript/unbound-method -- It is called with its dispatcher below.
+    const { submit } = Dispatcher.prototype;
+    t.mock.method(Dispatcher.prototype, 'submit', function (this: Dispatcher, call: Operation) {
+      const isTxn = call.kind === 'write' && call.method === txnMethod;
+      submit.call(this, Object.assign(call, isTxn && { isOrdered: false, lane: Lane.singleWrite }), undefined);
+    });
     const cluster = new FakeCluster(addresses);
     cluster.store.window = 100;
     cluster.store.txn = () => kvMethods.txn.response.encode({ succeeded: true, revision: 1, results: [{ set: {} }] });
@@ -251,7 +261,6 @@ for (const [many, few] of [
       sets: () => client.set('k', 'v'),
       transactions: () => client.txn().set('k', 'v').commit(),
     };
-    // From then on, the client knows that this cluster takes transactions only in messages of their own.
     await clock.until(calls.sets());
     let ended = 0;
     const backlog = Promise.all(Array.from({ length: 1_000 }, () => calls[many]().then(() => (ended += 1))));
@@ -370,17 +379,20 @@ test('after close() every call fails with CANCELLED, and nothing is sent', async
   assert.deepEqual([cluster.calls.length, clock.timers], [0, 0]);
 });
 
-test('a client names earlier writes only from level 8, and notices that level soon, however rarely it refreshes', async () => {
-  const { cluster, client } = await start({ refreshMs: '1h' });
+test('writes wait while the cluster is below level 8, and then keep their order', async () => {
+  const { cluster, client } = await start({});
   const { clock } = cluster;
-  const afterOfTwoSets = async (): Promise<readonly (readonly number[] | undefined)[]> => {
-    await clock.until(Promise.all([client.set('k', 'a'), client.set('k', 'b')]));
-    const { request } = cluster.calls.findLast(({ method }) => method === 'Batch') ?? assert.fail('no batch');
-    return kvMethods.batch.request.decode(request).operations.map(({ set }) => set?.after);
-  };
-  assert.deepEqual(await afterOfTwoSets(), [[], []]);
+  cluster.featureLevel = 7;
+  const refused = await clock.until(failure(client.set('k', 'x', { timeoutMs: 1_000 })));
+  assert.deepEqual([refused.code, refused.mayHaveHappened, cluster.seen('Set', 'Batch')], ['TIMEOUT', false, []]);
+  assert.match(refused.message, /this client needs feature level 8: upgrade all nodes, and start or remove those/);
+  const waiting = Promise.all([client.set('k', 'a'), client.set('k', 'b')]);
   cluster.featureLevel = 8;
-  await clock.advance(5_000);
-  assert.deepEqual(await afterOfTwoSets(), [[], [3]]);
+  await clock.until(waiting);
+  const { request } = cluster.calls.findLast(({ method }) => method === 'Batch') ?? assert.fail('no batch');
+  assert.deepEqual(
+    kvMethods.batch.request.decode(request).operations.map(({ set }) => set?.after),
+    [[], [1]],
+  );
   await clock.until(client.close());
 });

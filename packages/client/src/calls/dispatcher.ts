@@ -29,7 +29,6 @@ import {
   withServer,
 } from '../servers/failure.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
-import { ORDER_LEVEL } from '../servers/resolver.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
 import { type ParentSessions, SessionKeeper } from '../session/session-keeper.js';
@@ -127,11 +126,7 @@ export class Dispatcher {
     servers.onTried = () => this.#flushSoon();
     this.#deadlines = new Deadlines(deps.clock, (operation) => this.#expire(operation));
     this.#sessions = this.#newSessions(undefined);
-    this.order = new KeyOrder({
-      isSupported: () => servers.featureLevel >= ORDER_LEVEL,
-      resume: this.#resume,
-      readFor: (key, gets) => this.#readFor(key, gets),
-    });
+    this.order = new KeyOrder({ resume: this.#resume, readFor: (key, gets) => this.#readFor(key, gets) });
     this.startingWatches = new StartingWatches(deps.clock);
     this.#queues = laneQueues(options.maxBatchOperations, this.#sessions, this.order);
     this.#shardQueues = new ShardQueues({
@@ -146,12 +141,12 @@ export class Dispatcher {
 
   /**
    * Queues a call. Its promise settles by its deadline at the latest.
-   * @param level the feature level that all servers must have, for a call that nodes of 0.6.0 would carry out wrongly
+   * @param level the feature level that all servers must have before the call is sent
    * @param closer of a `Kv` that can be closed before its client
    */
   submit(operation: Operation, signal: AbortSignal | undefined, level?: number, closer?: Closer): void {
     if ((operation.kind === 'get' || operation.kind === 'write') && operation.isOrdered) {
-      if (this.#mayKeepOrder) this.order.enter(operation);
+      if (this.#options.session) this.order.enter(operation);
       else if (operation.kind === 'write' && operation.spans !== undefined) operation.lane = Lane.singleWrite;
     } else if (operation.kind === 'write' && operation.method === txnMethod && !this.#hasRoomInBatch) {
       operation.lane = Lane.singleWrite;
@@ -198,15 +193,10 @@ export class Dispatcher {
     this.#flushSoon();
   }
 
-  get #mayKeepOrder(): boolean {
-    const { featureLevel, isLevelSettled } = this.#servers;
-    return this.#options.session && (featureLevel >= ORDER_LEVEL || !isLevelSettled);
-  }
-
-  /** Whether a transaction would leave with the next batch. Below that level, nodes take none in a batch. */
+  /** Whether a transaction would leave with the next batch. Before the first level, the client knows no shards. */
   get #hasRoomInBatch(): boolean {
     const { featureLevel, shards } = this.#servers;
-    return featureLevel >= ORDER_LEVEL && shards === undefined && this.#queues[Lane.write].length < BEFORE_TXN_MAX;
+    return featureLevel > 0 && shards === undefined && this.#queues[Lane.write].length < BEFORE_TXN_MAX;
   }
 
   #begin(operation: Operation, signal: AbortSignal | undefined, closer: Closer | undefined): void {
@@ -233,8 +223,8 @@ export class Dispatcher {
     const read = sharedRead(key, Math.max(1, Math.ceil(deadlineMs - this.#deps.clock.nowMs())), (row) => {
       const isError = row instanceof ClientError;
       for (const get of gets.filter(({ isSettled }) => !isSettled)) {
-        // An old cluster sends no ttl. In a new history, the writes around the get have ended.
-        if (!this.#mayKeepOrder || (isError && row.code === 'HISTORY_CHANGED')) this.#resume(get);
+        // In a new history, the writes around the get have ended.
+        if (isError && row.code === 'HISTORY_CHANGED') this.#resume(get);
         else if (!isError) {
           get.resolve(row);
           this.#settle(get);

@@ -14,7 +14,6 @@
  */
 import { earlierWritesMax } from '@kvorum/protocol';
 import type { ClientError } from '../base/errors.js';
-import { Lane } from '../servers/endpoint.js';
 import type { Session } from '../session/session.js';
 import { type KeySpan, overlap } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
@@ -22,8 +21,6 @@ import type { GetOperation, Operation, WriteOperation } from './operation.js';
 import { WaitingLists } from './waiting-lists.js';
 
 export interface KeyOrderDeps {
-  /** Whether the cluster knows `after`, and takes transactions in batches. Asked only when a session is open. */
-  readonly isSupported: () => boolean;
   /** Puts a call that has waited into its queue. */
   readonly resume: (operation: Operation) => void;
   /** Submits a transaction that reads the key for these gets. */
@@ -74,10 +71,6 @@ export class KeyOrder {
 
   /** Sets `after` and returns true, if the write can be sent in this session now. Otherwise it is resumed later. */
   maySend(write: WriteOperation, session: Session): boolean {
-    if (!this.#deps.isSupported()) {
-      if (write.spans !== undefined) this.#deps.resume(Object.assign(write, { lane: Lane.singleWrite }));
-      return write.spans === undefined;
-    }
     if (write.attempts === 0) {
       for (const key of write.openKeys ?? []) if (key.reads > 0) return this.#hold(write, key);
     }

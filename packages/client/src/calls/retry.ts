@@ -94,12 +94,8 @@ export function limitOfAttempt(
   return doubledLimit({ ...options, attemptTimeoutMs }, shortAttempts);
 }
 
-/** The failure of a page or a count. It names a silent server, and explains that a node of 0.6.0 knows no pages. */
+/** The failure of a page or a count. It names a silent server. */
 export function listFailure(failure: Failure): Failure {
-  const { code, details } = failure.error;
-  if (code === 'TIMEOUT' && !isTooSlow(failure))
-    return { ...failure, error: new KvorumError(code, 'this node did not answer in time') };
-  if (code !== 'ROUTE_NOT_FOUND' && (code !== 'INVALID_ARGUMENT' || details.field !== 'operation')) return failure;
-  const message = 'this node is too old for the lists of this client; upgrade all nodes before their clients';
-  return { error: new KvorumError('UNAVAILABLE', message, {}, failure.error), isAnswer: true, isNotDone: true };
+  if (failure.error.code !== 'TIMEOUT' || isTooSlow(failure)) return failure;
+  return { ...failure, error: new KvorumError('TIMEOUT', 'this node did not answer in time') };
 }

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { KeyOrder } from './key-order.js';
 import type { GetOperation, WriteOperation } from './operation.js';
 
-const newOrder = () => new KeyOrder({ isSupported: () => true, resume: () => undefined, readFor: () => undefined });
+const newOrder = () => new KeyOrder({ resume: () => undefined, readFor: () => undefined });
 const prefixOf = (text: string) => ({ bytes: Buffer.from(text), isPrefix: true });
 const writeOf = (key: string) => ({ kind: 'write', request: { key: Buffer.from(key) } }) as unknown as WriteOperation;
 const getOf = (key: string) => ({ kind: 'get', key: Buffer.from(key) }) as unknown as GetOperation;

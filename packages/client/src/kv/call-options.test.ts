@@ -78,14 +78,12 @@ test('a value that is not JSON, written or read, gives a ClientError that names 
   await clock.until(client.close());
 });
 
-test('a comparison with a number waits for feature level 8, and no other write waits for a level', async () => {
+test('a comparison with a number waits for feature level 8, also without a session', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
-  cluster.featureLevel = 1;
   cluster.fate = ({ method }) => (method === 'Txn' ? new KvorumError('INVALID_ARGUMENT', 'sent') : 'ok');
-  const client = createClient(['a:1'], {}, cluster.deps);
+  const client = createClient(['a:1'], { session: false }, cluster.deps);
   const compare = (timeoutMs?: number) => failure(client.txn().if('k', 'value', '>', 1).commit({ timeoutMs }));
-  await clock.until(Promise.all([client.set('k', 'v', { ttl: '1s' }), client.increment('n')]));
   cluster.featureLevel = 7;
   const refused = await clock.until(compare(2_000));
   assert.deepEqual([refused.code, refused.mayHaveHappened, cluster.seen('Txn')], ['TIMEOUT', false, []]);

@@ -230,24 +230,6 @@ test('a list that is left early closes the list on its server', async () => {
   await cluster.clock.until(client.close());
 });
 
-for (const [name, error, calls] of [
-  ['alone', new KvorumError('ROUTE_NOT_FOUND', 'unknown method'), 1],
-  ['in a batch', new KvorumError('INVALID_ARGUMENT', 'empty operation', { field: 'operation' }), 2],
-] as const) {
-  test(`a list says that the nodes are too old: ${name}`, async () => {
-    const cluster = new FakeCluster(['a:1']);
-    const client = createClient(['a:1'], { timeoutMs: 1_000 }, cluster.deps);
-    cluster.fate = ({ method }) => (method === 'GetServers' ? 'ok' : error);
-    const lists = Array.from({ length: calls }, () => failure(rows(client, {})));
-    const [first] = await cluster.clock.until(Promise.all(lists));
-    assert.equal(
-      first?.message,
-      'no answer within 1000 ms; last error: a:1 is too old for the lists of this client; upgrade all nodes before their clients',
-    );
-    await cluster.clock.until(client.close());
-  });
-}
-
 test('a count takes one call, and no list', async () => {
   const { cluster, client } = await start();
   const cases: readonly (readonly [ListOptions, number])[] = [

@@ -29,7 +29,6 @@ import { spanOf } from '../calls/key-span.js';
 import { isNewest, type ListCall, type ListOperation, newOperation } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
-import { ORDER_LEVEL } from '../servers/resolver.js';
 import type { Servers } from '../servers/servers.js';
 import { listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyList, type ListPosition } from './key-list.js';
@@ -114,7 +113,7 @@ export async function countKeys(list: ListDeps, options: ListOptions, shallow = 
 
 /**
  * The rows of the first of these keys; undefined for a missing one. Gets have to read the others. They also read keys
- * that must wait for writes, go to their shards, or may meet a node of 0.6.0: then this returns undefined.
+ * that must wait for writes, or whose keyspace has shards or is still unknown: then this returns undefined.
  */
 export function getPage(
   list: ListDeps,
@@ -122,7 +121,7 @@ export function getPage(
   options: ReadOptions,
 ): Promise<(KeyValue | undefined)[]> | undefined {
   const { servers, order, verbs } = list;
-  if (servers.shards !== undefined || servers.featureLevel < ORDER_LEVEL) return undefined;
+  if (servers.shards !== undefined || servers.featureLevel === 0) return undefined;
   const read = readFields(options);
   const keys = wanted.map((key) => verbs.prefix.key(key));
   if (isNewest(read) && keys.some((key) => order?.isBeingWritten(key))) return undefined;

@@ -384,16 +384,15 @@ function compareOf(
   if (!isNumber && target !== 'value') throw invalidArgument(target, `${target} must be compared with a number`);
   if (!isNumber && typeof operand !== 'string' && !ArrayBuffer.isView(operand))
     throw invalidArgument(target, 'value must be compared with a number, text or bytes');
-  const value = isNumber ? undefined : toBytes(target, operand);
-  const number = isNumber && target === 'value' ? numberBytes(operand) : undefined;
+  const bytes = isNumber ? undefined : toBytes(target, operand);
+  const value = comparesAsNumber(operator, operand) ? undefined : bytes;
+  const number = isNumber && target === 'value' ? numberBytes(operand) : value === undefined ? bytes : undefined;
   const integer = isNumber && target !== 'value' ? checkRevision(target, operand) : undefined;
   const version = target === 'version' ? integer : undefined;
   const modRevision = target === 'modRevision' ? integer : undefined;
   const createRevision = target === 'createRevision' ? integer : undefined;
-  // The server decides, because the feature level that this client knows may be out of date.
-  const preferNumber = comparesAsNumber(operator, operand);
   const result = operators[operator];
-  return { key, start, end, result, value, number, preferNumber, version, modRevision, createRevision };
+  return { key, start, end, result, value, number, version, modRevision, createRevision };
 }
 
 function numberBytes(operand: number): Uint8Array {

@@ -2,7 +2,7 @@
  * The keys of a lock or an election, and how a candidate finds the one before it without listing them all.
  *
  * Each candidate has a key `locks/NAME/ID`, and the one with the lowest create revision is the owner. Stored keys
- * and clients of 0.6.0 follow this rule, so it must stay. The candidates of one client share a lease, and each such lease
+ * and clients of 0.7.0 follow this rule, so it must stay. The candidates of one client share a lease, and each such lease
  * has one entry in an index, whose value is the ID of its first candidate:
  *
  * - `lock-order/NAME/new/ID` is written together with the candidate's key, when its revision is not known yet.

@@ -25,9 +25,6 @@ const ASK_EXTRA_MS = 5_000;
 const HEAD_START_MS = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
 const JITTER = 0.2;
-/** While the cluster is below this level, rounds are at most `UPGRADE_MS` apart: calls keep their order only from it. */
-export const ORDER_LEVEL = 8;
-const UPGRADE_MS = 5_000;
 const tooLate = failureOf(new Error('timed out before a request could be sent to any node'));
 
 const OLDER_NODES =
@@ -127,9 +124,8 @@ export class Resolver {
   }
 
   /**
-   * Waits until all servers have a feature level: a node of 0.6.0 would, for example, not compare a value as
-   * a number. Resolves with the remaining time, at once if `signal` aborts, which the caller has to check. Rejects with
-   * TIMEOUT, KEYSPACE_NOT_FOUND or a denial.
+   * Waits until all servers have a feature level. Resolves with the remaining time, at once if `signal` aborts, which
+   * the caller has to check. Rejects with TIMEOUT, KEYSPACE_NOT_FOUND or a denial.
    */
   async untilLevel(level: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<number> {
     const { clock, random } = this.#deps;
@@ -219,10 +215,7 @@ export class Resolver {
     const { random } = this.#deps;
     if (this.#failedRounds > 0) return backoffMs(this.#failedRounds, random) + GAP_MS;
     // If a server or the history id stays unknown for long, ask for it less and less often.
-    const refreshMs = Math.min(
-      this.#options.refreshMs,
-      this.#servers.featureLevel < ORDER_LEVEL ? UPGRADE_MS : Infinity,
-    );
+    const { refreshMs } = this.#options;
     const fullMs = this.#partialRounds === 0 ? refreshMs : Math.min(GAP_MS * 2 ** this.#partialRounds, refreshMs);
     return fullMs * (1 - JITTER * random.next());
   }

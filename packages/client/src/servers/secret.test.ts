@@ -62,7 +62,7 @@ for (const name of ['getToken', 'getPassword'] as const) {
     state.get = async () => `\uFEFF${state.valid}\r\n`;
     for (let round = 1; round <= 10; round += 1) {
       state.valid = `secret-${round}`;
-      const calls = Array.from({ length: 20 }, (_, at) => (at % 2 ? kv.get('a') : kv.set('a', '1')));
+      const calls = Array.from({ length: 20 }, (_, at) => (at % 2 ? kv.get('a') : kv.set(`key-${at}`, '1')));
       await clock.until(Promise.all(calls));
       assert.equal(state.reads, round);
     }
@@ -78,7 +78,7 @@ for (const name of ['getToken', 'getPassword'] as const) {
     const slow = kv.set('a', '2');
     await clock.advance(10);
     assert.equal(state.late, undefined);
-    await clock.until(kv.get('a'));
+    await clock.until(kv.get('b'));
     late.resolve();
     await clock.until(slow);
     assert.equal(state.reads, 2);

@@ -65,7 +65,7 @@ export class Servers {
   history: History = { id: 0 };
   /** The feature level that all servers are known to support. Never decreases within a history. */
   featureLevel = 0;
-  /** A session has been opened, so a low level is no longer that of a cluster that has just begun. */
+  /** A session has been opened, so a level below the newest is no longer that of a cluster that has just begun. */
   isLevelSettled = false;
   /** Undefined unless the keyspace is known to be sharded. That is known together with the feature level. */
   shards: ShardMap | undefined = undefined;

@@ -25,6 +25,9 @@ const CLOSE_TIMEOUT_MS = 1_000;
 const KEEP_ALIVE_PART = 1 / 3;
 /** A shard's session is replaced if it was unused for this fraction of its idle timeout. */
 const UNUSED_PART = 1 / 2;
+/** Below this feature level, calls would lose their order, and a full node would stop groups of jobs. So writes wait. */
+const ORDER_LEVEL = 8;
+const LEVEL_TOO_LOW = `this client needs feature level ${ORDER_LEVEL}: upgrade all nodes, and start or remove those that are down`;
 
 export interface SessionKeeperOptions {
   readonly keyspace: string;
@@ -158,6 +161,7 @@ export class SessionKeeper {
     const { session, idleMs, window, historyId, featureLevel } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
       throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
+    if (featureLevel < ORDER_LEVEL) throw new Error(LEVEL_TOO_LOW);
     // A client that connected during the first election has no id yet, and would repeat writes in another history.
     if (history === this.#servers.history) this.#servers.learnHistoryId(historyId, endpoint);
     if (history === this.#servers.history) {

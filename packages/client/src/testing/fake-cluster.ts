@@ -51,7 +51,7 @@ export class FakeCluster implements Connections {
   zones: Readonly<Record<string, string>> = {};
   term = 1;
   clusterId = 1n;
-  featureLevel = 7;
+  featureLevel = 8;
   /** The history of each server; 0 for none. It refuses calls for another. */
   historyOf: (address: string) => number = () => 0;
   /** The role of a server that does not lead. */
@@ -138,7 +138,7 @@ export class FakeCluster implements Connections {
     try {
       return path === kvMethods.getServers.path
         ? this.#servers(address)
-        : this.store.handle(path, request, this.historyOf(address));
+        : this.store.handle(path, request, this.historyOf(address), this.featureLevel);
     } catch (error) {
       if (error instanceof KvorumError) return error;
       throw error;

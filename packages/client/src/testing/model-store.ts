@@ -44,7 +44,7 @@ export class ModelStore {
   readonly executions = new Map<string, number>();
 
   /** Runs a request. Throws KvorumError where a server would. */
-  handle(path: string, request: Uint8Array, historyId: number): Uint8Array {
+  handle(path: string, request: Uint8Array, historyId: number, featureLevel: number): Uint8Array {
     switch (path) {
       case kvMethods.batch.path: {
         const { operations } = kvMethods.batch.request.decode(request);
@@ -67,6 +67,7 @@ export class ModelStore {
           idleMs: 3_600_000,
           window: this.window,
           historyId,
+          featureLevel,
         });
       }
       case kvMethods.keepAliveSession.path: {

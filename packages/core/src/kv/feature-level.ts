@@ -3,7 +3,8 @@
  * changes at the same log entry on every replica. Nothing that needs a higher level may be proposed. Commands and
  * flags have their levels in `command-table.ts`. Before you write a new format, check `featureLevel`.
  *
- * Shards are below {@link BASE_LEVEL} only for a moment. The lower levels stay, because stored logs are replayed at them.
+ * A shard is below {@link BASE_LEVEL} only for a moment, or under a leader of 0.7.0 while a member is away. The lower
+ * levels stay, because stored logs are replayed at them.
  *
  * | level | what it allows |
  * |---|---|
@@ -21,8 +22,8 @@ import { FeatureLevelError } from './errors.js';
 /** The level of a new shard. */
 export const FEATURE_LEVEL_MIN = 1;
 
-/** The level of 0.6.0, the oldest node that can connect. So a leader raises its shard to it without asking anybody. */
-export const BASE_LEVEL = 7;
+/** The level of 0.7.0, the oldest node that can connect. So a leader raises its shard to it without asking anybody. */
+export const BASE_LEVEL = 8;
 
 /** The newest level that this version supports. */
 export const FEATURE_LEVEL_MAX = 8;
@@ -74,9 +75,6 @@ export const KEY_MEMORY_LEVEL = 8;
 
 /** The level of the system shard from which all nodes read the ids of sign-ins, and refuse those that were ended. */
 export const SIGN_OUT_LEVEL = 8;
-
-/** The first level at which a transaction can compare values as decimal numbers. */
-export const NUMBERS_LEVEL = 8;
 
 /** The first level at which a write can follow others of its session, and sessions store refusals, too. */
 export const ORDER_LEVEL = 8;

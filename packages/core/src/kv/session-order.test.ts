@@ -101,7 +101,7 @@ test('a write without credentials can use a lease after its client has signed in
   );
 });
 
-test('stored refusals have the bytes of refused transactions, which 0.6.0 reads in a backup', () => {
+test('stored refusals have the bytes of refused transactions, which 0.7.0 reads in a backup', () => {
   const rowOf = (outcome: WriteOutcome) =>
     encodeSession({ id: 1, owner: 0, firstUnacknowledged: 1, usedAtMs: 0, outcomes: new Map([[1, outcome]]) });
   const old = { kind: 'transactionRefused', revision: 3, value: 9, part: 2 ** 29 } as const;

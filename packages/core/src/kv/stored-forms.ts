@@ -10,7 +10,7 @@ export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
   readonly code: number;
   /**
    * For a kind that shares its code: its second number is at least this, which the other kind never reaches. Sessions
-   * are in backups, and 0.6.0 would take a new code there for damage.
+   * are in backups, and the command of 0.7.0 would take a new code there for damage.
    */
   readonly secondMin?: number;
   /** Whether the numbers may be negative. */

@@ -3,66 +3,81 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { connect } from '@kvorum/client';
 import { startNode } from '../embedded/index.js';
+import { startServer } from '../node/start.js';
 import { startCluster } from '../testing/cluster.js';
+import { PROTOCOL_MIN } from '../transport/handshake-codec.js';
 import { callerOf } from './http/testing/json-caller.js';
 
-/** Of 0.6.0, with feature level 7. */
-const OLD_PROTOCOL = 8;
-
-/** The stored value, the comparison, and its result from feature level 8 on, and below. */
+/** The stored value, the comparison, and its result. */
 const rows = [
-  ['99', '>', '100', false, true],
-  ['99', '<', '100', true, false],
-  ['100', '>', '99.50', true, false],
-  ['-2', '<', '-1', true, false],
-  ['9007199254740993', '>', '9007199254740992', true, true],
-  ['00120', '>', '99', true, false],
-  ['99', '>', '0100', true, true],
-  ['99', '>', '1e3', true, true],
-  ['2030-02-01', '>', '2030-01-31', true, true],
-  ['99.50', '=', '99.5', false, false],
-  ['99.50', '!=', '99.5', true, true],
-  ['99', '>', Buffer.from('100'), true, true],
-  ['5x', '>', '100', 'NOT_A_NUMBER', true],
-  [undefined, '<', '100', false, false],
-  ['99', '>', 100, false, 'refused'],
-  ['99.50', '=', 99.5, true, 'refused'],
-  ['5x', '!=', 5, 'NOT_A_NUMBER', 'refused'],
-  [undefined, '!=', 5, false, 'refused'],
+  ['99', '>', '100', false],
+  ['99', '<', '100', true],
+  ['100', '>', '99.50', true],
+  ['-2', '<', '-1', true],
+  ['9007199254740993', '>', '9007199254740992', true],
+  ['00120', '>', '99', true],
+  ['99', '>', '0100', true],
+  ['99', '>', '1e3', true],
+  ['2030-02-01', '>', '2030-01-31', true],
+  ['99.50', '=', '99.5', false],
+  ['99.50', '!=', '99.5', true],
+  ['99', '>', Buffer.from('100'), true],
+  ['5x', '>', '100', 'NOT_A_NUMBER'],
+  [undefined, '<', '100', false],
+  ['99', '>', 100, false],
+  ['99.50', '=', 99.5, true],
+  ['5x', '!=', 5, 'NOT_A_NUMBER'],
+  [undefined, '!=', 5, false],
 ] as const;
 
-async function requireRows(t: TestContext, address = '', keyspace: string, isOld: boolean): Promise<void> {
+async function requireRows(t: TestContext, address = '', keyspace: string): Promise<void> {
   const client = await connect(address, { keyspace });
   t.after(() => client.close());
   const call = callerOf(address);
-  for (const [at, [stored, operator, operand, fromLevel8, below]] of rows.entries()) {
+  for (const [at, [stored, operator, operand, expected]] of rows.entries()) {
     const key = `${address}/${at}`;
     if (stored !== undefined) await client.set(key, stored);
-    const expected = isOld ? below : fromLevel8;
     const txn = client.txn().if(key, 'value', operator, operand);
-    const ofClient = await txn.commit(expected === 'refused' ? { timeoutMs: 50 } : {}).catch((error) => error);
+    const ofClient = await txn.commit().catch((error) => error);
     const value = Buffer.isBuffer(operand) ? { valueBase64: operand.toString('base64') } : { value: operand };
     const ofHttp = await call(`POST /ks/${keyspace}/txn`, JSON.stringify({ if: [{ key, operator, ...value }] }));
     assert.deepEqual(
       [ofClient.succeeded ?? ofClient.code, ofHttp.succeeded ?? ofHttp.error.code],
-      expected === 'refused' ? ['TIMEOUT', 'UNAVAILABLE'] : [expected, expected],
+      [expected, expected],
       `${stored} ${operator} ${operand}`,
     );
   }
 }
 
-for (const isOld of [false, true]) {
-  test(`${isOld ? 'with' : 'without'} an old node, each node compares alike, also in shards of others`, async (t) => {
-    const options = { storage: 'memory', clientAddress: '127.0.0.1:0' } as const;
-    const cluster = await startCluster(3, options, (id) => (isOld && id === 3 ? { protocolMax: OLD_PROTOCOL } : {}));
-    t.after(() => cluster.close());
-    const leader = await cluster.leader();
-    for (const node of cluster.nodes.values()) await node.ready();
-    await requireRows(t, leader.clientAddress, 'default', isOld);
-    await leader.cluster.keyspaces.create('wide', { shards: 4, replicas: 1 });
-    for (const node of cluster.nodes.values()) await requireRows(t, node.clientAddress, 'wide', isOld);
-  });
-}
+test('each node compares alike, also in shards of others', async (t) => {
+  const cluster = await startCluster(3, { storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => cluster.close());
+  const leader = await cluster.leader();
+  for (const node of cluster.nodes.values()) await node.ready();
+  await requireRows(t, leader.clientAddress, 'default');
+  await leader.cluster.keyspaces.create('wide', { shards: 4, replicas: 1 });
+  for (const node of cluster.nodes.values()) await requireRows(t, node.clientAddress, 'wide');
+});
+
+test('a comparison that a node of 0.7.0 forwards is one of numbers', async (t) => {
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  await node.put('k', '99');
+  const [key, operand] = [Buffer.from('k'), Buffer.from('100')];
+  const compare = { key, rangeEnd: undefined, target: 'value', result: 'less', operand, prefersNumber: true } as const;
+  assert.equal((await node.kv.txn({ compares: [compare], success: [], failure: [] })).succeeded, true);
+});
+
+test('while a shard stays at level 7, a comparison of numbers and a session wait, and then fail', async (t) => {
+  const options = { storage: 'memory', clientAddress: '127.0.0.1:0', requestTimeoutMs: 500 } as const;
+  const node = await startServer(options, { protocolMax: PROTOCOL_MIN - 1 });
+  t.after(() => node.close());
+  await node.ready(10_000);
+  const txn = JSON.stringify({ if: [{ key: 'k', operator: '>', value: '100' }] });
+  const advice = /If this lasts, upgrade all nodes, and start or remove those that are down$/;
+  assert.match((await callerOf(node.status().clientAddress)('POST /txn', txn)).error.message, advice);
+  await assert.rejects(node.kv.openSession(), { code: 'TIMEOUT', message: advice });
+});
 
 test('the first transaction of an embedded node, and of a new keyspace, compares numbers', async (t) => {
   const node = await startNode({ storage: 'memory', clientAddress: 'off' });

@@ -122,7 +122,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
         const listener = await old.listen({ host: '10.0.0.1', port: 2380 }, (connection) => connection.destroy());
         t.after(() => listener.close());
         new HandWorked(await old.connect({ host: '10.0.0.2', port: 2380 }, 1000)).write(fixture.hello);
-        const isRefusal = (line: string) => /node 1 \(kvorum 0\.[1-5]\.0\) is too old: .* Upgrade node 1 /.test(line);
+        const isRefusal = (line: string) => /node 1 \(kvorum 0\.[1-6]\.0\) is too old: .* Upgrade node 1 /.test(line);
         await waitFor(() => lines.find(isRefusal), 'the refusal in the log', { timeoutMs: WAIT_MS });
         for (const node of nodes) {
           const health = await node.cluster.health();

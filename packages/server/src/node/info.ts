@@ -163,7 +163,6 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#deps.faults.report(),
       wallMs: this.#deps.env.clock.wallMs(),
       isNoSpace: isNodeFull(this.#deps),
-      tellsOfRoom: true,
       isMemoryFull: budget.isMemoryFull || undefined,
       hasReserve: isNodeFull(this.#deps) ? hasReserve(this.#deps) : undefined,
       shortage: this.#deps.storage.nodeLog.isNoSpace || options.storage === 'memory' ? undefined : budget.shortage,

@@ -3,7 +3,6 @@
  * a part must call one that is created after it, the call is in {@link laterCalls}. Only `start.ts`, `shutdown.ts` and
  * `server.ts` see all parts.
  */
-import { NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
 import { addressOf } from '../api/client-connection.js';
@@ -214,7 +213,7 @@ function addShards(node: ReturnType<typeof addCluster>, later: LaterCalls) {
 /** The path of a request: gate, audit, rights, then a shard here or on another node. */
 function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | undefined) {
   const { defaultShard, env, membership, options, rights } = node;
-  const limits = limitsOf(node);
+  const limits = { maxRequestBytes: options.maxRequestBytes, maxTxnOps: options.maxTxnOps };
   const authorizer = new Authorizer({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...node, registry: membership.registry, authorizer, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
@@ -302,9 +301,4 @@ async function isFreeToRejoin(
   const shards = await replicas.openAll();
   if (shards === undefined) return replicas.isOpening ? undefined : false;
   return nextToRejoin({ ...(await look()), placement: { shards } }) === data.nodeId;
-}
-
-function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {
-  const knowsNumbers = () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= NUMBERS_LEVEL;
-  return { maxRequestBytes, maxTxnOps, knowsNumbers };
 }

@@ -51,7 +51,6 @@ function rig(rights = rightsWith(ada)) {
   const logged: (LogFields | undefined)[] = [];
   const store = {
     renewals: { endOf: () => undefined, noteUse: () => assert.fail() },
-    hasFeature: () => true,
     change: () => assert.fail(),
     local: () => state.rights,
     isFresh: () => state.newest === undefined,

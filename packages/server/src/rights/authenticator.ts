@@ -8,7 +8,6 @@
 import { Buffer } from 'node:buffer';
 import { createHmac } from 'node:crypto';
 import { assert } from '@kvorum/core/base/assert.js';
-import { SIGN_OUT_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
 import { type Caller, type Credentials, type EarlyCaller, isEarly, type UserCaller, userOf } from './caller.js';
@@ -39,7 +38,7 @@ const WRONG_PASSWORD = 'wrong user name or password';
 
 export interface AuthenticatorDeps {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
-  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh' | 'hasFeature' | 'change'> & {
+  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh' | 'change'> & {
     readonly renewals: Pick<Renewals, 'endOf' | 'noteUse'>;
   };
   readonly passwords: Passwords;
@@ -168,8 +167,7 @@ export class Authenticator {
     assert(signingKey !== undefined, 'rights with a user have a signing key');
     const wallMs = Math.floor(env.clock.wallMs());
     const expiresAtMs = Math.min(from.expiresAtMs, wallMs + (from.isRenewable === true ? RENEWED_MS : SIGN_IN_MS));
-    const id =
-      from.isRenewable !== true && store.hasFeature(SIGN_OUT_LEVEL) ? newSignInId(wallMs, env.random) : undefined;
+    const id = from.isRenewable === true ? undefined : newSignInId(wallMs, env.random);
     return { user: from.user.name, token: signInToken(signingKey, { ...from, expiresAtMs, id }), expiresAtMs };
   }
 

@@ -283,7 +283,7 @@ export class RightsStore {
 
   async #requireSignOuts(): Promise<void> {
     if (await this.#local.until(() => this.hasFeature(SIGN_OUT_LEVEL), LEVEL_WAIT_MS)) return;
-    const message = 'sign-outs need this version of kvorum on all nodes: finish the upgrade, then try again';
+    const message = `sign-outs need feature level ${SIGN_OUT_LEVEL}: finish the upgrade, and start or remove the nodes that are down`;
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 

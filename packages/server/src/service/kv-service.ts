@@ -126,10 +126,7 @@ export interface Txn {
   readonly failure: readonly TxnOperation[];
 }
 
-/**
- * With `prefersNumber`, the target `value` becomes `number` if the cluster has the feature level for that. The node
- * that proposes the transaction decides. An older one ignores the field, and rightly compares bytes.
- */
+/** With `prefersNumber`, the target `value` means `number`. Only a node of 0.7.0 forwards a comparison in this form. */
 export type TxnCompare = Compare & { readonly prefersNumber?: true | undefined };
 
 export type TxnOperation =

@@ -31,8 +31,6 @@ export interface PagedList extends Pick<Listing, 'revision' | 'cursor'> {
  * Unless it `isWhole`, this makes a list a part of a merged one. A value above `bytes` is then first left out, so that
  * the page ends before it even if it is empty then; the next page has it. A part ends only when its reader asks for a
  * page after the last one, because the merged list may stop before it has used that page.
- *
- * Nodes of 0.6.0 know only `rows` and `bytes`. They ignore other fields here, but refuse them in the request itself.
  */
 export interface PageLimits {
   readonly rows: number;
@@ -43,9 +41,9 @@ export interface PageLimits {
    */
   readonly firstBytes?: number | undefined;
   readonly isWhole?: boolean | undefined;
-  /** The node that asks can read a {@link RowPage}. */
+  /** Always sent, because a node of 0.7.0 would otherwise answer with single rows in place of a {@link RowPage}. */
   readonly isPacked?: boolean | undefined;
-  /** It wants the first page with the answer to its call. */
+  /** The node that asks wants the first page with the answer to its call. */
   readonly withFirst?: boolean | undefined;
 }
 

@@ -5,38 +5,24 @@
  */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { keyAfter } from '@kvorum/protocol';
-import type { KeyValue } from './kv-service.js';
-import {
-  copyUnpacked,
-  fullPages,
-  type ListRequest,
-  type PagedList,
-  packRows,
-  type RowPage,
-  unpackRows,
-} from './list-pages.js';
+import { fullPages, type ListRequest, type PagedList, type RowPage } from './list-pages.js';
 import { ignore, type RoutedSource, type Source, sourceOf, type Streaming } from './streams.js';
-import { forget } from './watch/change.js';
 
-/** Without `withFirst`, and from nodes of 0.6.0, it is only the revision. */
-type Head = { readonly revision: number; readonly first: Item | undefined } | number;
+/** Without `withFirst`, as in a resumed list, the head is only the revision. */
+type Head = { readonly revision: number; readonly first: RowPage | undefined } | number;
 
-/** Nodes of 0.6.0 send, and expect, rows in place of a {@link RowPage}. */
-type Item = RowPage | { readonly rows: readonly KeyValue[]; readonly nextKey: Uint8Array | undefined };
-
-export const listStreaming: Streaming<ListRequest, PagedList, Head, Item> = {
+export const listStreaming: Streaming<ListRequest, PagedList, Head, RowPage> = {
   portable: (request) => ({ ...request, page: { ...(request.page ?? fullPages), isPacked: true, withFirst: true } }),
   guarded: (list, gate) => ({ ...list, pages: gate(list.pages) }),
   split({ revision, pages }, { page: limits }) {
     const source = sourceOf(revision, pages);
     let hasBegun = false;
-    const served: Source<Head, Item> = {
+    const served: Source<Head, RowPage> = {
       head: revision,
       async next() {
         hasBegun = true;
         const page = await source.next();
         if (page === undefined) return undefined;
-        if (limits?.isPacked !== true) return { rows: unpackRows(page).map(copyUnpacked), nextKey: page.nextKey };
         // The generator keeps its page while the list waits.
         const sent = { ...page };
         page.rows = EMPTY_BYTES;
@@ -60,10 +46,10 @@ export const listStreaming: Streaming<ListRequest, PagedList, Head, Item> = {
 };
 
 async function* pagesOf(
-  source: RoutedSource<ListRequest, Head, Item>,
+  source: RoutedSource<ListRequest, Head, RowPage>,
   { prefix, from, end, limit = 0, keysOnly, reverse, lifetimes, page: limits = fullPages }: ListRequest,
   revision: number,
-  first: Item | undefined,
+  first: RowPage | undefined,
 ): AsyncGenerator<RowPage> {
   let left = limit;
   let last: RowPage | undefined;
@@ -78,8 +64,7 @@ async function* pagesOf(
   const items = sourceOf(undefined, source.items(rest));
   try {
     for (let item = first ?? (await items.next()); item !== undefined; item = await items.next()) {
-      last = 'count' in item ? item : packRows(item.rows, item.nextKey);
-      if (!('count' in item)) forget(item.rows);
+      last = item;
       if (limit > 0) left -= last.count;
       yield last;
       if ((last.nextKey === undefined && limits.isWhole === true) || (limit > 0 && left === 0)) return;

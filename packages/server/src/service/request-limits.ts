@@ -9,18 +9,8 @@ export interface RequestLimits {
   readonly maxRequestBytes: number;
   /** Only for etcd's API: a session stores the results of its transactions in one row. */
   readonly maxTxnOps: number;
-  /** Whether all nodes know comparisons of numbers. An older one would put a bad command into the log. */
-  readonly knowsNumbers: () => boolean;
 }
 
-export const defaultLimits: RequestLimits = {
-  maxRequestBytes: requestBytesMax,
-  maxTxnOps: txnOperationsMax,
-  knowsNumbers: () => true,
-};
+export const defaultLimits: RequestLimits = { maxRequestBytes: requestBytesMax, maxTxnOps: txnOperationsMax };
 
-export const ceilings: RequestLimits = {
-  ...defaultLimits,
-  maxRequestBytes: requestBytesCeiling,
-  maxTxnOps: OPERATIONS_CEILING,
-};
+export const ceilings: RequestLimits = { maxRequestBytes: requestBytesCeiling, maxTxnOps: OPERATIONS_CEILING };

@@ -6,7 +6,6 @@ import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { BASE_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
-import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { HELD_MS_MAX } from '../compaction/limits.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
@@ -274,16 +273,11 @@ test('below their level, leases and ttls are not proposed, and fail at the end o
 test('a command above the base level is refused soon, because an older node may run for long', async () => {
   const rig = new Rig();
   rig.apply(encodeSetFeatureLevel(BASE_LEVEL));
-  const compare = {
-    key: bytes('key'),
-    target: 'number',
-    result: 'less',
-    rangeEnd: undefined,
-    operand: bytes('1'),
-  } as const;
-  const command = encodeTransaction({ compares: [compare], success: [], failure: [] });
   const refusal = { code: 'UNAVAILABLE', message: /upgrade older nodes/, details: { mayHaveHappened: false } };
-  const refused = assert.rejects(rig.service.propose(command, undefined), refusal);
+  const refused = assert.rejects(
+    rig.service.propose(encodeSetFeatureLevel(1), undefined, undefined, BASE_LEVEL + 1),
+    refusal,
+  );
   rig.clock.advance(500);
   await refused;
 });

@@ -106,12 +106,15 @@ export class ShardKvService {
     this.waits = new UnclaimedWaits({ shard, clock, watches: deps.watchTotals ?? new WatchTotals() });
   }
 
-  /** Sends a command to the shard, and resolves with its outcome. One that names a lease or session needs its `caller`. */
-  propose(encoded: Uint8Array, timeoutMs: number | undefined, caller?: CommandCaller): Promise<Outcome> {
+  /**
+   * Sends a command to the shard, and resolves with its outcome. One that names a lease or session needs its `caller`.
+   * It first waits for the feature level that it needs, or for `levelMin` if that is higher.
+   */
+  propose(encoded: Uint8Array, timeoutMs: number | undefined, caller?: CommandCaller, levelMin = 0): Promise<Outcome> {
     const refusal = this.#options.writeRefusal?.();
     if (refusal !== undefined) return Promise.reject(refusal);
     const command = caller === undefined ? encoded : withCaller(encoded, caller, this.pool);
-    const level = levelOfCommand(command);
+    const level = Math.max(levelOfCommand(command), levelMin);
     if (level > FEATURE_LEVEL_MIN && this.reader.machine().featureLevel < level)
       return this.#submitAtLevel(command, level, timeoutMs);
     return this.#submit(command, timeoutMs);
@@ -230,7 +233,7 @@ export class ShardKvService {
   }
 
   /**
-   * Every leader raises its shard to the base level, so that is worth a long wait. A higher level may never come,
+   * A leader of this version raises its shard to the base level, so that is worth a long wait. A higher level may never come,
    * but a new cluster needs a moment to find out that all its nodes have it.
    */
   async #submitAtLevel(
@@ -251,7 +254,7 @@ export class ShardKvService {
     if (!this.shard.hasLeader()) throw failureError(definite('noLeader'), true);
     throw notWritten(
       'TIMEOUT',
-      'the cluster is new or being upgraded, and was not ready for this request within its timeout; try again',
+      'the cluster is new or being upgraded, and was not ready for this request within its timeout; try again. If this lasts, upgrade all nodes, and start or remove those that are down',
     );
   }
 

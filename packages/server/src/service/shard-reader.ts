@@ -19,7 +19,7 @@ import { ReadScheduler, type Sliced } from './read-scheduler.js';
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
 const POLL_MS = 5;
 
-/** Under a leader of 0.6.0, a new cluster stays without a history id while a member is away. */
+/** Old data has no history id until a leader can write one. Reads must work before that, too. */
 const BEGINNING_MS_MAX = 500;
 
 /** The steps of a read. */

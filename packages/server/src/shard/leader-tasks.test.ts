@@ -228,12 +228,12 @@ const idle: BasicStatus = {
 };
 
 /** Node 1 leads 1, 2 and 3, with learner 4; all support `ownLevel`. */
-function setup(ownLevel = 8) {
+function setup(ownLevel = 9) {
   const state = {
     isLeader: true,
     term: 4,
     status: idle,
-    machine: { featureLevel: 7, historyId: 5 },
+    machine: { featureLevel: 8, historyId: 5 },
     levels: new Map([2, 3, 4].map((id) => [id, ownLevel])),
     isFull: false,
   };
@@ -253,7 +253,7 @@ function setup(ownLevel = 8) {
     get machine() {
       return state.machine;
     },
-    outbox: { featureLevelOf: (id: number, mayBeAway: boolean) => state.levels.get(id) ?? (mayBeAway ? 8 : undefined) },
+    outbox: { featureLevelOf: (id: number, mayBeAway: boolean) => state.levels.get(id) ?? (mayBeAway ? 9 : undefined) },
   };
   const entries = {
     propose: (batches: readonly (readonly Uint8Array[])[]) => {
@@ -275,16 +275,16 @@ test('a level is proposed once when every member supports it, in a separate entr
   const { proposed, raiser } = setup();
   raiser.tick();
   raiser.tick();
-  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(8)]]]);
+  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(9)]]]);
 });
 
 test('nothing is proposed while a member is away, old or about to join, nor by a follower', () => {
   const reasons: readonly ((state: ReturnType<typeof setup>['state']) => void)[] = [
     ({ levels }) => levels.delete(2),
-    ({ levels }) => levels.set(4, 7),
+    ({ levels }) => levels.set(4, 8),
     (state) => (state.status = { ...idle, pendingConfIndex: 10 }),
     (state) => (state.isLeader = false),
-    (state) => (state.machine = { featureLevel: 8, historyId: 5 }),
+    (state) => (state.machine = { featureLevel: 9, historyId: 5 }),
   ];
   for (const change of reasons) {
     const { state, proposed, raiser } = setup();
@@ -300,10 +300,10 @@ test('the base level is proposed while members are away, and the next one when t
   state.levels.delete(2);
   raiser.beginTerm();
   raiser.tick();
-  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(7)]]]);
-  state.levels.set(2, 8);
+  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(8)]]]);
+  state.levels.set(2, 9);
   raiser.tick();
-  assert.deepEqual(proposed.slice(1), [[[encodeSetFeatureLevel(8)]]]);
+  assert.deepEqual(proposed.slice(1), [[[encodeSetFeatureLevel(9)]]]);
 });
 
 test('a new shard gets the level of the last handshake of a member that is away', () => {
@@ -311,24 +311,24 @@ test('a new shard gets the level of the last handshake of a member that is away'
   state.machine = { featureLevel: 1, historyId: 5 };
   state.levels.delete(2);
   raiser.beginTerm();
-  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(8)]]]);
+  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(9)]]]);
 });
 
 test('the lowest level counts; a higher one follows when the last member supports it; a new term asks again', () => {
-  const { state, proposed, raiser } = setup(9);
-  state.levels.set(3, 8);
+  const { state, proposed, raiser } = setup(10);
+  state.levels.set(3, 9);
   state.isFull = true;
   raiser.tick();
   state.isFull = false;
   raiser.tick();
-  state.levels.set(3, 9);
+  state.levels.set(3, 10);
   raiser.tick();
   raiser.tick();
   state.term = 5;
   raiser.tick();
   assert.deepEqual(
     proposed,
-    [8, 9, 9].map((level) => [[encodeSetFeatureLevel(level)]]),
+    [9, 10, 10].map((level) => [[encodeSetFeatureLevel(level)]]),
   );
 });
 
@@ -341,7 +341,7 @@ test('a history without an id gets one once, as soon as a term begins', () => {
     [{ featureLevel: 8, historyId: 7 }, []],
   ] as const;
   for (const [machine, expected] of cases) {
-    const { state, proposed, raiser } = setup();
+    const { state, proposed, raiser } = setup(8);
     state.machine = machine;
     raiser.beginTerm();
     assert.deepEqual(proposed, expected);

@@ -7,7 +7,7 @@ import { hashPassword, Passwords } from '../rights/passwords.js';
 import { signInToken } from '../rights/tokens.js';
 import { inWorld } from './joining/joining-world.js';
 
-test('a sign-out holds on every node, also for a token of 0.6.0, and needs a quorum', () =>
+test('a sign-out holds on every node, also for a token without an id, and needs a quorum', () =>
   inWorld(async (world) => {
     const { clock, random } = world;
     await world.cluster(3);

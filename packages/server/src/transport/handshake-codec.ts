@@ -18,8 +18,8 @@ import {
 /** 'KVRM', read as a little-endian u32. */
 export const MAGIC = 0x4d52564b;
 
-/** The protocol of 0.6.0, with feature level 7 (feature-protocols.ts). Older nodes are refused. */
-export const PROTOCOL_MIN = 8;
+/** The protocol of 0.7.0, with feature level 8 (feature-protocols.ts). Older nodes are refused. */
+export const PROTOCOL_MIN = 9;
 /** 9: feature level 8. */
 export const PROTOCOL_MAX = 9;
 

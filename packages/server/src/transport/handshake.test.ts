@@ -21,7 +21,7 @@ const DIALER: HandshakeRole = { kind: 'dialer', expectedNodeId: 2, purpose: 'pee
 const ACCEPTOR: HandshakeRole = { kind: 'acceptor' };
 
 function helloOf(identity: Identity, changes: Partial<Hello> = {}): Hello {
-  return { ...identity, protocolMin: 8, protocolMax: 8, purpose: 'peer', ...changes };
+  return { ...identity, purpose: 'peer', ...changes };
 }
 
 interface Setup {
@@ -46,10 +46,10 @@ test('a dialer is established when both sides have synced each other, in any ord
     assert.deepEqual(kinds(handshake.start()), ['send 1']);
     const registering = handshake.onFrame(FrameType.hello, encodeHello(helloOf(identityOf(2))));
     assert.deepEqual(registering, [{ kind: 'register', peer: helloOf(identityOf(2)) }]);
-    const last = [() => handshake.onFrame(FrameType.welcome, encodeWelcome(8)), () => handshake.onRegistered()];
+    const last = [() => handshake.onFrame(FrameType.welcome, encodeWelcome(9)), () => handshake.onRegistered()];
     if (!isWelcomeFirst) last.reverse();
     const outputs = last.flatMap((step) => step());
-    assert.deepEqual(outputs.at(-1), { kind: 'established', peer: helloOf(identityOf(2)), protocol: 8 });
+    assert.deepEqual(outputs.at(-1), { kind: 'established', peer: helloOf(identityOf(2)), protocol: 9 });
     assert.equal(kinds(outputs).filter((kind) => kind === 'send 2').length, 1);
   }
 });
@@ -60,7 +60,7 @@ test('an acceptor first checks the dialer, then sends its hello, and its welcome
   const outputs = handshake.onFrame(FrameType.hello, encodeHello(helloOf(identityOf(1))));
   assert.deepEqual(kinds(outputs), ['send 1', 'register']);
   assert.deepEqual(kinds(handshake.onRegistered()), ['send 2']);
-  assert.deepEqual(kinds(handshake.onFrame(FrameType.welcome, encodeWelcome(8))), ['established']);
+  assert.deepEqual(kinds(handshake.onFrame(FrameType.welcome, encodeWelcome(9))), ['established']);
 });
 
 const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: string; readonly says: RegExp })[] = [
@@ -70,8 +70,7 @@ const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: stri
     says: /^node 2 \(kvorum 1.2.3\) is too old: it has peer protocol 9, but node 1 .* needs at least 10\. Upgrade node 2 /,
   },
   {
-    own: { ...identityOf(2), protocolMin: 9 },
-    hello: helloOf(identityOf(1), { version: '0.6.0' }),
+    hello: helloOf(identityOf(1), { version: '0.6.0', protocolMin: 8, protocolMax: 8 }),
     reason: 'protocolVersion',
     says: /^node 1 \(kvorum 0.6.0\) is too old: it has peer protocol 8, but node 2 \(kvorum 1.2.3\) needs at least 9\. Upgrade node 1 /,
   },
@@ -142,7 +141,7 @@ test('frames out of order, or damaged, end the handshake with a ProtocolError', 
   const hello = encodeHello(helloOf(identityOf(1)));
   const cases: readonly (() => unknown)[] = [
     () => start().onFrame(FrameType.batch, new Uint8Array(0)),
-    () => start().onFrame(FrameType.welcome, encodeWelcome(8)),
+    () => start().onFrame(FrameType.welcome, encodeWelcome(9)),
     () => start().onFrame(FrameType.hello, new Uint8Array(0)),
     () => {
       const handshake = start();
@@ -152,12 +151,12 @@ test('frames out of order, or damaged, end the handshake with a ProtocolError', 
     () => {
       const handshake = start();
       handshake.onFrame(FrameType.hello, hello);
-      handshake.onFrame(FrameType.welcome, encodeWelcome(9));
+      handshake.onFrame(FrameType.welcome, encodeWelcome(8));
     },
     () => {
       const handshake = start({ known: 'unknownNode' });
       handshake.onFrame(FrameType.hello, hello);
-      handshake.onFrame(FrameType.welcome, encodeWelcome(8));
+      handshake.onFrame(FrameType.welcome, encodeWelcome(9));
     },
     () =>
       start({ role: DIALER }).onFrame(FrameType.hello, encodeHello(helloOf(identityOf(2), { purpose: 'snapshot' }))),
@@ -169,7 +168,7 @@ test('a hello has a fixed layout, and a longer one of a later version is read', 
   const bytes = encodeHello(helloOf(identityOf(1), { clientAddress: 'a:1', zone: 'z', version: '1.0' }));
   const expected = [
     Buffer.from('KVRM').toString('hex'),
-    '08000800' + '01' + CLUSTER,
+    '09000900' + '01' + CLUSTER,
     '0100000000000000' + '0100000000000000' + incarnationOf(1),
     '0300' + '613a31',
     '0100' + '7a',

@@ -87,7 +87,7 @@ async function dialByHand(cluster: Cluster): Promise<HandWorked> {
 }
 
 function hello(nodeId: number): Uint8Array {
-  const own = { ...identityOf(nodeId), protocolMin: 8, protocolMax: 8, purpose: 'peer' as const };
+  const own = { ...identityOf(nodeId), purpose: 'peer' as const };
   return encodeFrame(FrameType.hello, encodeHello(own));
 }
 
@@ -96,7 +96,7 @@ function record(kind: number, body: readonly number[]): Uint8Array {
 }
 
 test('invalid bytes close the connection and have no other effect', async () => {
-  const welcome = encodeFrame(FrameType.welcome, Uint8Array.of(8, 0));
+  const welcome = encodeFrame(FrameType.welcome, Uint8Array.of(9, 0));
   const message = [...new Array(4).fill(0), 3, 0, ...new Array(76).fill(0)];
   const cases = [
     [Buffer.from('GET / HTTP/1.1\r\n\r\n')],

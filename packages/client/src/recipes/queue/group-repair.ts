@@ -1,5 +1,5 @@
 /**
- * Advances groups whose head was deleted without that (`groups.ts`): by hand, by `clear`, or by a program of 0.6.0.
+ * Advances groups whose head was deleted without that (`groups.ts`): by hand, by `clear`, or in data of an older release.
  *
  * No event tells of such a group, so clients that wait for jobs compare `groups` with `jobs` about every 20 seconds. That
  * only reads. In a queue with many groups, a key with a ttl tells the other clients that one has just done it.
@@ -127,7 +127,7 @@ async function readStuck({ deps: { kv }, prefix, deadline }: QueueCall<ProducerD
   const wanted = [keys.job, idKey, keys.dead, keys.mark, keys.tries];
   const [job, pointer, dead, mark, tries] = await kv.getMany(wanted, deadline.step());
   if (job !== undefined || isHeld(mark, tries)) return [];
-  // A worker of 0.6.0 may have buried it, or a new job may have the id.
+  // In data of an older release, the head may be a dead letter. Or a new job may have the id.
   const ofId = dead === undefined && pointer?.text() === name ? [idKey, keys.options] : [];
   const ofTakes = (mark ?? tries) === undefined ? [] : [keys.mark, keys.tries, keys.uncounted];
   return [{ keys, idKey, idRevision: pointer?.modRevision ?? 0, leftovers: [order, ...ofId, ...ofTakes] }];

@@ -17,8 +17,7 @@
  * to the end of the queue, or deletes `groups/GROUP` if there is none. `group-repair.ts` handles heads that were deleted
  * in another way.
  *
- * A command of 0.6.0 that retries a dead letter makes a second head. The group's key does not name that job, so its end
- * advances nothing.
+ * A stored queue can have a second head in a group. The group's key does not name that job, so its end advances nothing.
  */
 import { txnOperationsMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -26,7 +25,6 @@ import { toBytes } from '../../base/bytes.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
-import { ORDER_LEVEL } from '../../servers/resolver.js';
 import type { Size } from './batches.js';
 import { groupKey, type JobKeys, keysOf, nameAt, parkedPrefix, pointerOf, timeIn, timeName } from './job-keys.js';
 import { type End, ORDER_TTL_MS, readEnd } from './order-keys.js';
@@ -46,8 +44,6 @@ export interface Advance {
 /** A position behind the waiting jobs and the parked ones. Those have no `order` keys, so one key keeps their latest time. */
 export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> {
   const { deps, prefix, deadline } = call;
-  // Below this level, a full node does not let workers advance a group.
-  await deps.untilLevel(ORDER_LEVEL, deadline.step());
   const end = await readEnd(call, 0);
   const [key, time] = [queueKey(prefix, 'order', '%groups'), timeName(end.timeMs)];
   const txn = deps.kv.txn().if(key, 'value', '>', toBytes('value', time));

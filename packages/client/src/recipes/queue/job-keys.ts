@@ -126,7 +126,7 @@ export const PRIORITY_MS = 5 * 365 * 86_400_000;
 /** No escaped id begins like these. They share the folder `ids`, because a stored role may have one grant for each folder. */
 const LINK = '%L';
 const CHAIN = '%C';
-/** Workers of 0.6.0 delete each key in `options` that has no job of the same name. */
+/** The options of a job in a group are stored by its id, because its name changes when it becomes the head. */
 const GROUP_OPTIONS = '%O';
 /** Between a group and the rest of a name. No escaped name contains it. */
 const SEPARATOR = '%:';

@@ -68,7 +68,7 @@ export interface OpenSessionResponse {
   readonly window: number;
   /** The history that the session belongs to, as in GetServers. 0 if it has no id yet. */
   readonly historyId: number;
-  /** The feature level of its shard. 0 from a node of 0.6.0. */
+  /** The feature level of its shard. */
   readonly featureLevel: number;
 }
 

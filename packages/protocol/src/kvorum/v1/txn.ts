@@ -149,10 +149,10 @@ export interface TxnCompare {
   readonly lease: bigint | undefined;
   /**
    * A decimal number of up to 1,000 characters, such as "-7" or "99.50". The value is compared with it exactly. If a
-   * value is no such number, the call fails (`NOT_A_NUMBER`), and nothing is written. Needs feature level 8.
+   * value is no such number, the call fails (`NOT_A_NUMBER`), and nothing is written.
    */
   readonly number: Uint8Array | undefined;
-  /** From feature level 8 on, `value` is taken as `number`. Below it, bytes are compared. */
+  /** `value` is taken as `number`. */
   readonly preferNumber: boolean;
 }
 

@@ -14,7 +14,7 @@ import { readOptions } from './requests.js';
 
 /** The response header with the revision that the list shows. */
 const REVISION_HEADER = 'kvorum-revision';
-/** Confirms the field `reverse`. Clients of 0.6.0 require that. */
+/** Confirms the field `reverse`. */
 const REVERSE_HEADER = 'kvorum-reverse';
 /** The same for `lifetimes`. */
 const LIFETIMES_HEADER = 'kvorum-lifetimes';

@@ -49,14 +49,13 @@ function compareOf(message: TxnCompareMessage): TxnCompare {
       'EQUAL, GREATER, LESS, NOT_EQUAL',
     );
   const { key, rangeEnd } = rangeOf(message);
-  const { version, createRevision, modRevision, value, lease, number } = message;
+  const { version, createRevision, modRevision, value, lease } = message;
+  const number = message.number ?? (message.preferNumber ? value : undefined);
   if (version !== undefined) return { result, key, rangeEnd, target: 'version', operand: version };
   if (createRevision !== undefined) return { result, key, rangeEnd, target: 'createRevision', operand: createRevision };
   if (modRevision !== undefined) return { result, key, rangeEnd, target: 'modRevision', operand: modRevision };
-  // These keys are copied, because the error for a value that is no number names them.
+  // The key is copied, because the error for a value that is no number names it.
   if (number !== undefined) return { result, key: key.slice(), rangeEnd, target: 'number', operand: number };
-  if (value !== undefined && message.preferNumber)
-    return { result, key: key.slice(), rangeEnd, target: 'value', operand: value, prefersNumber: true };
   if (value !== undefined) return { result, key, rangeEnd, target: 'value', operand: value };
   if (lease !== undefined) return { result, key, rangeEnd, target: 'lease', operand: lease };
   throw refused(

@@ -4,14 +4,12 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { SIGN_OUT_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import type { Log } from '../../env/env.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { startServer } from '../../node/start.js';
 import { cheapScrypt } from '../../rights/passwords.js';
-import { protocolFor } from '../../transport/feature-protocols.js';
-import { PROTOCOL_MAX } from '../../transport/handshake-codec.js';
+import { PROTOCOL_MAX, PROTOCOL_MIN } from '../../transport/handshake-codec.js';
 import { registerTracing } from '../tracing/testing/test-tracing.js';
 import { AUTH_BODY_BYTES_MAX } from './auth-routes.js';
 
@@ -159,11 +157,10 @@ test('a sign-out ends its sign-in with all copies and streams, and nothing else'
     assert.equal((await call('GET /auth/users', headers)).status, 200);
 });
 
-test('below level 8, tokens are those of 0.6.0, and a sign-out deletes the cookie and says what remains', async (t) => {
-  const { call } = await start(t, false, protocolFor(SIGN_OUT_LEVEL - 1));
+test('at level 7, a sign-out deletes the cookie and says what remains', async (t) => {
+  const { call } = await start(t, false, PROTOCOL_MIN - 1);
   const signedIn = await call('POST /auth/sign-in', {}, { user: 'ada', password: 'secret-ada', cookie: true });
   const cookie = signedIn.cookie?.split(';')[0] ?? '';
-  assert.match(cookie, /=kvs_\d+\.\d+\.[\w-]{43}$/);
   const answer = await call('POST /auth/sign-out', { cookie });
   assert.equal(answer.status, 503);
   assert.match(answer.cookie ?? '', /^kvorum_token_\w{12}=; Max-Age=0;/);

@@ -145,7 +145,7 @@ function signIn(body: Fields): Answer {
   };
 }
 
-/** The command sends `token`, which 0.6.0 refuses. That version would ignore the header, and report success. */
+/** The command names the sign-in in `token`. Other callers use the header or the cookie. */
 function signOut(body: Fields): Answer {
   const token = secretIn(body, 'token');
   return async ({ auth, exchange, headers }) => {

@@ -62,7 +62,7 @@ test('invalid methods, parameters and keyspaces are refused', async (t) => {
   assert.equal((await api.call('GET', '/backup?prefix=a')).status, 400);
 });
 
-test('a backup has format 2, which the command of 0.6.0 also asks for', async (t) => {
+test('a backup has format 2, which the command of 0.7.0 also asks for', async (t) => {
   const api = await startTestApi(t);
   const formatOf = async (path: string) => (await api.call('GET', path)).body.readUInt32LE(24);
   assert.deepEqual([await formatOf('/backup'), await formatOf('/backup?format=2')], [2, 2]);

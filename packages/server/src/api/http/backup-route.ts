@@ -30,7 +30,7 @@ const parameters = {
   keyspace: parseText,
   serializable: parseFlag,
   skipUnavailable: parseOverride,
-  // It has no effect. The command of 0.6.0 sends it, and after a refusal would ask again without `skipUnavailable`.
+  // It has no effect. The command of 0.7.0 sends it.
   format: integerIn(BACKUP_FORMAT, BACKUP_FORMAT),
   timeout: parseTimeout,
 };

@@ -18,7 +18,6 @@ import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
-import { tooOldNodes } from '../../service/public-errors.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { readBody } from './body.js';
@@ -76,8 +75,6 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   let added = true;
   const settings = settingsOf({ ...query, onDuplicate: () => (added = false) });
   const givenId = query.id === undefined ? undefined : checkId(query.id);
-  // Groups came with the same feature level.
-  if (settings.group !== undefined && !exchange.limits.knowsNumbers()) throw tooOldNodes();
   const body = await readBody(exchange, requestBytesMax, tooLarge);
   const { timeout = settings.replaces ? REPLACE_JOB_MS : undefined } = query;
   // First, because parsing a large job blocks the node.

@@ -96,9 +96,7 @@ function readCompare(fields: Fields): TxnCompare {
   return { result, ...(key === undefined ? withPrefix(prefix ?? new Uint8Array(0)) : one(key)), ...target };
 }
 
-type Operand = CompareTarget & Pick<TxnCompare, 'prefersNumber'>;
-
-function readOperand(fields: Fields, operator: unknown): Operand | undefined {
+function readOperand(fields: Fields, operator: unknown): CompareTarget | undefined {
   const given = fields.peek('value');
   if (typeof given === 'number') {
     const digits = digitsOf(given);
@@ -107,7 +105,7 @@ function readOperand(fields: Fields, operator: unknown): Operand | undefined {
     return { target: 'number', operand: Buffer.from(digits) };
   }
   const operand = fields.bytes('value');
-  return operand && { target: 'value', operand, prefersNumber: comparesAsNumber(operator, given) || undefined };
+  return operand && { target: comparesAsNumber(operator, given) ? 'number' : 'value', operand };
 }
 
 function readOperation(fields: Fields): TxnOperation {

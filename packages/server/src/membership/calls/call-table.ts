@@ -250,7 +250,7 @@ const link = {
   /** For how long there has been no connection, and why. */
   brokenMs: optional(number),
   obstacle: optional(text),
-  /** That node is refused for its version. 0.6.0 does not send it. */
+  /** That node is refused for its version. */
   isTooOld: optional(boolean),
 };
 
@@ -267,7 +267,7 @@ const replica = {
   bytes: number,
   historyBytes: number,
   quota: optional(checked(isQuota)),
-  /** Only with a quota. 0.6.0 does not send it, and counts `bytes`. */
+  /** Only with a quota. */
   countedBytes: optional(number),
   /** These two only of a cache. */
   cache: optional(object({ hits: count(0), misses: count(0), evictions: count(0) })),
@@ -313,8 +313,6 @@ const stats = {
   /** Its disk or memory is full. */
   isNoSpace: orElse(boolean, undefined),
   isMemoryFull: optional(boolean),
-  /** Always true. Without it, 0.6.0 would not wait for a {@link roomCall}, but ask again and again. */
-  tellsOfRoom: optional(boolean),
   /** Only of a full node: whether it has room for the workers of queues. */
   hasReserve: optional(boolean),
   /** Only if it lacks memory, and has a disk with room for old versions. */
@@ -331,7 +329,7 @@ const stats = {
   hasUnopened: optional(boolean),
   /** Undefined without `withReplicas`. */
   replicas: orElse(list(object(replica)), undefined),
-  /** The same for the system shard, which 0.6.0 would refuse in that list. */
+  /** The same for the system shard, which 0.7.0 would refuse in that list. */
   systemReplica: orElse(object({ ...replica, shard: count(0) }), undefined),
 };
 export type NodeStats = Message<typeof stats>;

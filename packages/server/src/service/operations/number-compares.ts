@@ -1,15 +1,12 @@
-/** Comparisons of numbers in transactions: their checks, and the choice between numbers and bytes. */
+/** Comparisons of numbers in transactions: their check, and the form in which nodes of 0.7.0 forward some. */
 import { DECIMAL_BYTES_MAX, scaledDecimal } from '@kvorum/core/kv/decimal.js';
-import { comparesNumbers, hasCompare } from '@kvorum/core/kv/transaction.js';
+import { hasCompare } from '@kvorum/core/kv/transaction.js';
 import type { Txn, TxnCompare, TxnOperation } from '../kv-service.js';
-import { tooOldNodes } from '../public-errors.js';
 import { refused } from '../refused.js';
-import type { RequestLimits } from '../request-limits.js';
 
-export function checkNumbers(txn: Txn, limits: RequestLimits): void {
+export function checkNumbers(txn: Txn): void {
   const allowed = `up to ${DECIMAL_BYTES_MAX} characters, as in -99.50`;
   if (hasCompare(txn, hasBadOperand)) throw refused('value', 'the operand is not a decimal number', allowed);
-  if (comparesNumbers(txn) && !limits.knowsNumbers()) throw tooOldNodes();
 }
 
 export function prefersNumber(compare: TxnCompare): compare is TxnCompare & { readonly operand: Uint8Array } {

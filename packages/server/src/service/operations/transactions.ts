@@ -1,6 +1,5 @@
 /** The operation `txn`: proposes a transaction, and completes its result with reads of the state. */
 import { CompactedError } from '@kvorum/core/kv/errors.js';
-import { NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -44,10 +43,10 @@ export const txn = defineOperation<TxnRequest, TxnResult>({
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
   check({ txn, options }, limits) {
     checkTxn(txn, options, limits);
-    checkNumbers(txn, limits);
+    checkNumbers(txn);
   },
   async run(service, { txn: given, options, budget }, timeoutMs, owner, receiver) {
-    const txn = hasCompare(given, prefersNumber) && service.expectsLevel(NUMBERS_LEVEL) ? withNumbers(given) : given;
+    const txn = hasCompare(given, prefersNumber) ? withNumbers(given) : given;
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);
     checkMayWait(receiver, txn);

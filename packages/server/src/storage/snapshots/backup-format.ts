@@ -109,7 +109,7 @@ export function manifestRecord(parts: readonly (KeyspaceSettings & { readonly sl
 }
 
 /**
- * `evict-oldest` is written as `evict` with a further field: stored backups have it so, and the command of 0.6.0
+ * `evict-oldest` is written as `evict` with a further field: stored backups have it so, and the command of 0.7.0
  * verifies each backup that it makes.
  */
 function manifestEntry(keyspace: KeyspaceSettings): object {

@@ -26,7 +26,7 @@ test('rights that could write other rows, or that no transaction can hold, are r
   assert.throws(() => decodeStoredRights(Buffer.from('{')), error);
 });
 
-test('a backup names at most the level that 0.6.0 reads, and leaves the quota to the manifest', async () => {
+test('a backup names a level that 0.7.0 reads, and leaves the quota to the manifest', async () => {
   const clock = { nowMs: () => 0, defer: queueMicrotask };
   const details = { wallClockMs: 0, settings: {} };
   const quota = { maxBytes: 1_000, whenFull: 'refuse' } as const;

@@ -27,8 +27,8 @@ export const BACKUP_FORMAT = 2;
 /** The format of a manifest with quotas (backup-format.ts), and the newest that this version reads. */
 export const QUOTAS_FORMAT = 3;
 /**
- * The highest feature level that a backup names. The command of 0.6.0 verifies what it receives, and writes no file if
- * that names a higher one. Level 8 adds no rows to a backup; raise this only for a level that does.
+ * The highest feature level that a backup names. The command of 0.7.0 verifies what it receives, and writes no file if
+ * that names a level above 8. Level 8 adds no rows to a backup; raise this only for a level that does.
  */
 export const BACKUP_LEVEL_MAX = 7;
 

@@ -169,7 +169,7 @@ test('a newer format and another shard are refused by name', async () => {
   await assert.rejects(verifySnapshot(stream(newer, ...rest), 1), isRefused('SNAPSHOT_NEWER_FORMAT'));
 });
 
-test('a backup has format 2 and its details; a snapshot keeps format 1, which 0.6.0 reads', async () => {
+test('a backup has format 2 and its details; a snapshot keeps format 1, which 0.7.0 reads', async () => {
   const source = await storeOf(smallPuts);
   const details = {
     wallClockMs: 1_700_000_000_000,

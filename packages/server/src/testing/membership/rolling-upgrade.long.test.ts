@@ -1,12 +1,13 @@
 /**
  * Nodes are upgraded one at a time; a node that only supports the peer protocol of its time simulates an older version.
+ * {@link PROTOCOL_MIN} is that of 0.7.0.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BASE_LEVEL, FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { NodeFailedError } from '../../node/errors.js';
 import { decodeChecksummed } from '../../storage/checksummed-file.js';
-import { PROTOCOL_MIN } from '../../transport/handshake-codec.js';
+import { PROTOCOL_MAX, PROTOCOL_MIN } from '../../transport/handshake-codec.js';
 import { change, MemberCluster } from './member-cluster.js';
 
 function levelOf(cluster: MemberCluster, id: number): number | undefined {
@@ -57,7 +58,7 @@ for (const seed of [1, 2, 3]) {
       );
 
       // Node 4 is no member and was not asked. It is accepted again once it is upgraded, too.
-      restart(cluster, 4, PROTOCOL_MIN);
+      restart(cluster, 4, PROTOCOL_MAX - 1);
       await cluster.until(() => cluster.machine(4).life?.node !== undefined, 'node 4');
       await cluster.steps(400);
       const isIn = (): boolean =>
@@ -87,7 +88,7 @@ test('an old version on data of a newer level stops, says what to do, and leaves
     await cluster.until(isFlushed, 'a flush');
     const machine = cluster.machine(2);
     machine.cut();
-    machine.protocolMax = PROTOCOL_MIN;
+    machine.protocolMax = PROTOCOL_MAX - 1;
     const life = machine.start();
     for (let step = 0; step < 2000 && life.failure === undefined; step += 1) {
       cluster.clock.advance(2);
