@@ -37,9 +37,7 @@ export class History {
   }
 
   #linesOf(key) {
-    const lines = this.#linesByKey.get(key) ?? [];
-    this.#linesByKey.set(key, lines);
-    return lines;
+    return this.#linesByKey.getOrInsert(key, []);
   }
 }
 

@@ -10,10 +10,9 @@ export class Problems {
   }
 
   report(kind, text) {
-    const found = this.byKind.get(kind) ?? { count: 0, texts: [] };
+    const found = this.byKind.getOrInsert(kind, { count: 0, texts: [] });
     found.count += 1;
     if (found.texts.length < TEXTS_MAX) found.texts.push(text);
-    this.byKind.set(kind, found);
   }
 
   get lines() {

@@ -51,10 +51,9 @@ export class Ledger {
 
   /** Reports a problem. Kinds: lost, phantom, stale, order, twoWinners, diverged, repaired, ended, stuck, answer. */
   report(kind, text) {
-    const entry = this.#problems.get(kind) ?? { count: 0, texts: [] };
+    const entry = this.#problems.getOrInsert(kind, { count: 0, texts: [] });
     entry.count += 1;
     if (entry.texts.length < PROBLEMS_KEPT) entry.texts.push(text);
-    this.#problems.set(kind, entry);
   }
 
   /** By kind: `{count, texts}`. */
