@@ -137,7 +137,7 @@ test('adapters with their libraries', { skip }, async (t) => {
       writeFileSync(join(application, 'older.mjs'), olderKeyv(major));
       const { output } = await run(process.execPath, [join(application, 'older.mjs'), address]);
       assert.equal(output, '[[{"b":1},2],true,false,["a",{"b":1}]]\n');
-      const [{ key }] = await node.list({ prefix: `v${major}` }).toArray();
+      const [{ key }] = await node.list({ prefix: `keyv/v${major}` }).toArray();
       assert.ok((await node.get(key)).ttlMs <= 60_000);
     });
   }

@@ -210,7 +210,7 @@ export const parts = {
   },
   platforms: {
     about: 'npm run platform-test: arm64, musl and Windows',
-    needs: ['qemu-user', 'python3-pip', 'wine', 'wine64'],
+    needs: ['qemu-user', 'python3-pip'],
     // A platform that is named is never skipped.
     scripts: () => ['platform-test arm64 musl windows'],
     isExtra: true,

@@ -50,8 +50,6 @@ const debian = {
   systemd: 'test -x /usr/lib/systemd/systemd',
   'vde-switch': 'command -v vde_switch',
   'vde-wirefilter': 'command -v wirefilter',
-  wine: 'command -v wine',
-  wine64: 'dpkg -s wine64',
   zsh: 'command -v zsh',
 };
 
