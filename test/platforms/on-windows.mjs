@@ -1,6 +1,6 @@
 /**
  * The client and the command on Windows. main.mjs runs this file in a folder with the installed package. The node is in
- * memory, because LMDB does not open under Wine 8.
+ * memory, because Wine's file system says little about that of Windows.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
