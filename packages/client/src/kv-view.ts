@@ -3,7 +3,7 @@ import type { Bytes } from './base/bytes.js';
 import { Closer } from './base/closer.js';
 import type { KeyPrefix } from './base/key-prefix.js';
 import type { KeyspaceParts } from './keyspace-parts.js';
-import { type CallOptions, type ReadOptions, type UpdateOptions } from './kv/call-options.js';
+import { type CallOptions, type ReadOptions, timeoutOf, type UpdateOptions } from './kv/call-options.js';
 import { waitUnclaimed } from './kv/claims.js';
 import { KeyCalls } from './kv/key-calls.js';
 import { type JsonDeps, JsonView } from './json/json-view.js';
@@ -97,6 +97,7 @@ export class KvView extends KeyCalls implements Kv {
       keyspace,
       prefix,
       isSharded,
+      untilLevel: (level, call) => parts.resolver.untilLevel(level, timeoutOf(call, verbs.timeoutMs), call.signal),
       isCache: () => parts.servers.isCache,
       strictJson: verbs.strictJson,
       spans: verbs.spans,

@@ -386,6 +386,7 @@ test('writes wait while the cluster is below level 8, and then keep their order'
   const refused = await clock.until(failure(client.set('k', 'x', { timeoutMs: 1_000 })));
   assert.deepEqual([refused.code, refused.mayHaveHappened, cluster.seen('Set', 'Batch')], ['TIMEOUT', false, []]);
   assert.match(refused.message, /this client needs feature level 8: upgrade all nodes, and start or remove those/);
+  assert.equal(cluster.seen('CloseSession').length, cluster.seen('OpenSession').length);
   const waiting = Promise.all([client.set('k', 'a'), client.set('k', 'b')]);
   cluster.featureLevel = 8;
   await clock.until(waiting);

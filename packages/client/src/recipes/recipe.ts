@@ -27,6 +27,8 @@ export interface RecipeDeps extends LockDeps {
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
   readonly isSharded: VerbDeps['isSharded'];
+  /** Waits until all servers have a feature level. Rejects with TIMEOUT, and names the reason. */
+  readonly untilLevel: (level: number, options: CallOptions) => Promise<unknown> | undefined;
   /** Known once `isSharded` has answered. */
   readonly isCache: () => boolean;
   readonly strictJson: boolean;

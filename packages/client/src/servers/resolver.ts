@@ -25,6 +25,8 @@ const ASK_EXTRA_MS = 5_000;
 const HEAD_START_MS = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
 const JITTER = 0.2;
+/** From this feature level on, calls keep their order, and a full node lets workers advance groups of jobs. */
+export const ORDER_LEVEL = 8;
 const tooLate = failureOf(new Error('timed out before a request could be sent to any node'));
 
 const OLDER_NODES =

@@ -14,6 +14,7 @@ import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { type Failure, failureOf, isTooSlow, isUnauthenticated, moreInformative } from '../servers/failure.js';
+import { ORDER_LEVEL } from '../servers/resolver.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
 import type { Session } from './session.js';
@@ -25,8 +26,6 @@ const CLOSE_TIMEOUT_MS = 1_000;
 const KEEP_ALIVE_PART = 1 / 3;
 /** A shard's session is replaced if it was unused for this fraction of its idle timeout. */
 const UNUSED_PART = 1 / 2;
-/** Below this feature level, calls would lose their order, and a full node would stop groups of jobs. So writes wait. */
-const ORDER_LEVEL = 8;
 const LEVEL_TOO_LOW = `this client needs feature level ${ORDER_LEVEL}: upgrade all nodes, and start or remove those that are down`;
 
 export interface SessionKeeperOptions {
@@ -115,9 +114,13 @@ export class SessionKeeper {
     this.#timer?.cancel();
     const session = this.#session;
     this.#session = undefined;
-    if (session === undefined) return;
+    if (session !== undefined) await this.#end(session.id);
+  }
+
+  /** A session that could not be closed expires by itself. */
+  async #end(session: number): Promise<void> {
     const { path, request } = kvMethods.closeSession;
-    const bytes = request.encode({ keyspace: this.#keyspace, ...this.#place, session: session.id });
+    const bytes = request.encode({ keyspace: this.#keyspace, ...this.#place, session });
     await this.#ask(path, bytes, CLOSE_TIMEOUT_MS).catch(() => undefined);
   }
 
@@ -161,7 +164,11 @@ export class SessionKeeper {
     const { session, idleMs, window, historyId, featureLevel } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
       throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
-    if (featureLevel < ORDER_LEVEL) throw new Error(LEVEL_TOO_LOW);
+    if (featureLevel < ORDER_LEVEL) {
+      // Each retry opens another session, and too many would push out those of other clients.
+      await this.#end(session);
+      throw new Error(LEVEL_TOO_LOW);
+    }
     // A client that connected during the first election has no id yet, and would repeat writes in another history.
     if (history === this.#servers.history) this.#servers.learnHistoryId(historyId, endpoint);
     if (history === this.#servers.history) {

@@ -213,7 +213,8 @@ function addShards(node: ReturnType<typeof addCluster>, later: LaterCalls) {
 /** The path of a request: gate, audit, rights, then a shard here or on another node. */
 function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | undefined) {
   const { defaultShard, env, membership, options, rights } = node;
-  const limits = { maxRequestBytes: options.maxRequestBytes, maxTxnOps: options.maxTxnOps };
+  const featureLevel = (): number => node.loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0;
+  const limits = { maxRequestBytes: options.maxRequestBytes, maxTxnOps: options.maxTxnOps, featureLevel };
   const authorizer = new Authorizer({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...node, registry: membership.registry, authorizer, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);

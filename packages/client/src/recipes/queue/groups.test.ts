@@ -234,12 +234,12 @@ test('the end of a second head advances nothing', async (t) => {
 test('below feature level 8, a group is refused with the reason, and nothing is written', async () => {
   const cluster = new FakeCluster(['a:1']);
   cluster.featureLevel = 7;
-  const client = createClient(['a:1'], { timeoutMs: 2_000 }, cluster.deps);
+  const client = createClient(['a:1'], { timeoutMs: 2_000, session: false }, cluster.deps);
   const queue = client.queue('q');
   const calls = [queue.add(1, { group: GROUP }), queue.addTo(client.txn(), 1, { group: GROUP })].map(failure);
   for (const { code, message, mayHaveHappened } of await cluster.clock.until(Promise.all(calls))) {
     assert.deepEqual([code, mayHaveHappened, cluster.seen('Txn')], ['TIMEOUT', false, []]);
-    assert.match(message, /this client needs feature level 8: upgrade all nodes/);
+    assert.match(message, /upgrade older nodes.* It needs feature level 8, and the cluster has reported 7$/);
   }
   await cluster.clock.until(client.close());
 });

@@ -25,6 +25,7 @@ import { toBytes } from '../../base/bytes.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
+import { ORDER_LEVEL } from '../../servers/resolver.js';
 import type { Size } from './batches.js';
 import { groupKey, type JobKeys, keysOf, nameAt, parkedPrefix, pointerOf, timeIn, timeName } from './job-keys.js';
 import { type End, ORDER_TTL_MS, readEnd } from './order-keys.js';
@@ -44,6 +45,8 @@ export interface Advance {
 /** A position behind the waiting jobs and the parked ones. Those have no `order` keys, so one key keeps their latest time. */
 export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> {
   const { deps, prefix, deadline } = call;
+  // Below this level, a full node does not let workers advance a group.
+  await deps.untilLevel(ORDER_LEVEL, deadline.step());
   const end = await readEnd(call, 0);
   const [key, time] = [queueKey(prefix, 'order', '%groups'), timeName(end.timeMs)];
   const txn = deps.kv.txn().if(key, 'value', '>', toBytes('value', time));

@@ -103,6 +103,8 @@ export async function producerDeps(
       },
     },
     countShallow: (options) => count(options, { shallow: true }),
+    // The routes check the level before they begin.
+    untilLevel: () => undefined,
     isCache: () => view?.isCache === true,
     clock: clientClock(exchange.clock),
     random: { next: () => node.random.float() },

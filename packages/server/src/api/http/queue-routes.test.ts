@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { turnLoopUntil } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
+import { defaultLimits } from '../../service/request-limits.js';
 import type { HttpApiOptions } from './options.js';
 import { startTestApi, type TestApi } from './testing/test-api.js';
 
@@ -144,4 +145,15 @@ test('replacements wait up to a limit, and one whose caller hangs up frees its s
   const last = api.call('POST', `${path}a`, { body: '2' });
   unblock?.();
   assert.deepEqual([(await first).status, (await last).status, writes], [200, 200, 3]);
+});
+
+test('a group is refused until all nodes know it', async (t) => {
+  const api = await start(t, 0);
+  t.mock.method(defaultLimits, 'featureLevel', () => 7);
+  assert.deepEqual((await api.call('POST', '/queues/q/jobs?group=a')).error, {
+    code: 'UNAVAILABLE',
+    message:
+      'this request works only after every node has reported a version of kvorum that supports it: upgrade older nodes, and start those that are down',
+    mayHaveHappened: false,
+  });
 });

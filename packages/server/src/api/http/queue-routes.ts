@@ -14,10 +14,12 @@ import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-j
 import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import { ORDER_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import { tooOldNodes } from '../../service/public-errors.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { readBody } from './body.js';
@@ -75,6 +77,8 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   let added = true;
   const settings = settingsOf({ ...query, onDuplicate: () => (added = false) });
   const givenId = query.id === undefined ? undefined : checkId(query.id);
+  // Below this level, a full node does not let workers advance a group.
+  if (settings.group !== undefined && exchange.limits.featureLevel() < ORDER_LEVEL) throw tooOldNodes();
   const body = await readBody(exchange, requestBytesMax, tooLarge);
   const { timeout = settings.replaces ? REPLACE_JOB_MS : undefined } = query;
   // First, because parsing a large job blocks the node.
