@@ -79,3 +79,4 @@ export {
 export { SnapshotError, type SnapshotErrorCode } from './storage/snapshots/snapshot-format.js';
 export { DataDirectoryError } from './storage/directory/data-directory.js';
 export { version } from './node/version.js';
+export type { WithDurations } from './service/durations.js';

@@ -85,6 +85,22 @@ const places: readonly (readonly [name: string, use: Use])[] = [
   ['timeoutMs of transferLeader', (time, _, node) => node.cluster.transferLeader(1, time)],
   ['timeoutMs of a keyspace', (timeoutMs, _, node) => node.cluster.keyspaces.create('k', { timeoutMs })],
   ['timeoutMs of node.kv', (timeoutMs, _, node) => node.kv.put(key, key, { timeoutMs })],
+  ['ttlMs of a put', (ttlMs, _, node) => node.kv.put(key, key, { ttlMs })],
+  ['ttlMs of expire', (ttlMs, _, node) => node.kv.expire(key, ttlMs)],
+  ['ttlMs of a lease', (ttlMs, _, node) => node.kv.grantLease(ttlMs)],
+  ['ttlMs of an increment', (ttlMs, _, node) => node.kv.increment(Uint8Array.of(1), { ttlMs })],
+  [
+    'ttlMs in a nested transaction',
+    (ttlMs, _, node) => {
+      const put = { kind: 'put', key, value: key, ttlMs, lease: 0n } as const;
+      const transaction = { compares: [], success: [put], failure: [] };
+      return node.kv.txn({ compares: [], success: [{ kind: 'transaction', transaction }], failure: [] });
+    },
+  ],
+  [
+    'maxStalenessMs of node.kv',
+    (maxStalenessMs, _, node) => node.kv.count({ consistency: 'maxStaleness', maxStalenessMs }),
+  ],
   ['history', (history, _, node) => node.cluster.changeSettings({ history })],
   ['ttl of express-session', (ttl, kv) => kvorumStore({ Store: EventEmitter }, kv, { ttl })],
   ['windowMs', (windowMs, kv) => new KvorumRateLimitStore(kv).init({ windowMs })],

@@ -1,7 +1,9 @@
 /** `node.kv`: the operations on one keyspace as methods. All failures are `KvorumError`s. */
+import type { Duration } from '@kvorum/client/internal/base/quantity.js';
 import { cloneBytes } from '@kvorum/core/base/bytes.js';
 import { KvorumError } from '@kvorum/protocol';
 import { startBatch } from './batch.js';
+import { inMs, msOf, type WithDurations } from './durations.js';
 import type { Call, Execute } from './execute.js';
 import type * as Kv from './kv-service.js';
 import { ownListingOf } from './list-pages.js';
@@ -19,24 +21,25 @@ export function createKv(execute: Execute, keyspace = '') {
     execute(operation, request, callOf(options));
   return {
     /** Reads a key. */
-    get: (key: Uint8Array, options: Kv.GetOptions = {}) =>
-      run(operations.get, { key, options }, options).then(withOwnBytes),
+    get: (key: Uint8Array, options: WithDurations<Kv.GetOptions> = {}) =>
+      run(operations.get, { key, options: inMs(options) }, options).then(withOwnBytes),
     /** Writes a key; `value` may be empty. */
-    put: (key: Uint8Array, value: Uint8Array, options: Kv.PutOptions = {}) =>
-      run(operations.put, { key, value, options }, options),
+    put: (key: Uint8Array, value: Uint8Array, options: WithDurations<Kv.PutOptions> = {}) =>
+      run(operations.put, { key, value, options: inMs(options) }, options),
     /** Deletes a key. No error if it does not exist. */
     delete: (key: Uint8Array, options: Kv.WriteOptions = {}) => run(operations.delete, { key, options }, options),
     /** Adds to a decimal integer; a missing key counts as 0. */
-    increment: (key: Uint8Array, options: Kv.IncrementOptions = {}) =>
-      run(operations.increment, { key, options }, options),
-    /** Sets or removes the time to live of a key, which keeps its value. Rejects with KEY_HAS_LEASE if it has a lease. */
-    expire: (key: Uint8Array, ttlMs: number | 'never', options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
-      run(operations.expire, { key, ttlMs, options }, options),
+    increment: (key: Uint8Array, options: WithDurations<Kv.IncrementOptions> = {}) =>
+      run(operations.increment, { key, options: inMs(options) }, options),
+    /** Sets a key's time to live, or removes it with `'never'`. Rejects with KEY_HAS_LEASE if the key has a lease. */
+    expire: (key: Uint8Array, ttlMs: Duration, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
+      run(operations.expire, { key, ttlMs: msOf<'never'>(ttlMs), options }, options),
     /** Reads and writes at one revision, all or nothing. */
-    txn: (txn: Kv.Txn, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
-      run(operations.txn, { txn, options }, options),
+    txn: (txn: WithDurations<Kv.Txn>, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
+      run(operations.txn, { txn: inMs<Kv.Txn>(txn), options }, options),
     /** Creates a lease. If `id` is 0n or absent, it gets a free one. */
-    grantLease: (ttlMs: number, id = 0n, at?: AtKey) => run(operations.grantLease, { ttlMs, id, key: at?.key }, at),
+    grantLease: (ttlMs: Duration, id = 0n, at?: AtKey) =>
+      run(operations.grantLease, { ttlMs: msOf<never>(ttlMs), id, key: at?.key }, at),
     /** Renews the lease. Like `revokeLease` and `getLease`, it rejects with LEASE_NOT_FOUND if it has ended. */
     keepLease: (id: bigint, options?: Timed) => run(operations.keepLease, { id }, options),
     /** Ends the lease and deletes its keys. */
@@ -71,11 +74,12 @@ export function createKv(execute: Execute, keyspace = '') {
     /** Succeeds also if it has ended already. */
     closeSession: (id: number, at?: AtKey) => run(operations.closeSession, { id, key: at?.key }, at),
     /** Reads keys in order, page by page. */
-    list: (options: Kv.ListOptions = {}) => run(operations.list, options, options).then(ownListingOf),
+    list: (options: WithDurations<Kv.ListOptions> = {}) =>
+      run(operations.list, inMs(options), options).then(ownListingOf),
     /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
     /** Counts the keys of a list, without reading them. */
-    count: (options: Kv.CountOptions = {}) => run(operations.count, options, options),
+    count: (options: WithDurations<Kv.CountOptions> = {}) => run(operations.count, inMs(options), options),
     /** Saves all keyspaces; outside `default`, only its own. A second one at a time fails with TOO_MANY_REQUESTS. */
     backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),
     /** Removes versions before a revision, or if sharded a cursor. Open readers keep theirs for up to 5 minutes. */

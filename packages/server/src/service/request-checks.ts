@@ -3,7 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
-import { type Duration, timeAsText } from '@kvorum/client/internal/base/quantity.js';
+import { adviceForTime, type Duration, timeAsText } from '@kvorum/client/internal/base/quantity.js';
 import { earlierWritesMax, keyBytesMax, type KvorumError } from '@kvorum/protocol';
 import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
@@ -138,7 +138,7 @@ export function checkLifetime({ ttlMs, lease }: Pick<PutOptions, 'ttlMs' | 'leas
 
 export function checkTtl(ttlMs: unknown, most: number): void {
   if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= 1 && Number(ttlMs) <= most) return;
-  throw refused('ttlMs', `ttlMs is ${show(ttlMs)}`, `1 to ${most} ms`);
+  throw refused('ttlMs', `ttlMs is ${show(timeAsText(ttlMs))}`, `1 to ${most} ms${adviceForTime(ttlMs)}`);
 }
 
 export function checkLease(lease: unknown, least: bigint): void {
@@ -359,7 +359,8 @@ function checkRead(options: ReadOptions): void {
     const allowed = 'only with consistency maxStaleness';
     throw refusedWith('maxStalenessMs', `maxStalenessMs works ${allowed}: set that, or omit maxStalenessMs`, allowed);
   }
-  throw refused('maxStalenessMs', `maxStalenessMs is ${show(maxStalenessMs)}`, `1 to ${MAX_STALENESS_MS_MAX} ms`);
+  const allowed = `1 to ${MAX_STALENESS_MS_MAX} ms${adviceForTime(maxStalenessMs)}`;
+  throw refused('maxStalenessMs', `maxStalenessMs is ${show(timeAsText(maxStalenessMs))}`, allowed);
 }
 
 function isStaleness(ms: unknown): boolean {

@@ -1,7 +1,8 @@
 /** One slot of a sharded keyspace behaves like a plain keyspace, so the usual clients and checkers work on it. */
 import type { Compare } from '@kvorum/core/kv/transaction.js';
 import { slotCount, slotOf } from '@kvorum/protocol';
-import type { KeyValue, KvService, Listing, TxnOperation } from '@kvorum/server/internal/service/kv-service.js';
+import { inMs } from '@kvorum/server/internal/service/durations.js';
+import type { KeyValue, KvService, Listing, Txn, TxnOperation } from '@kvorum/server/internal/service/kv-service.js';
 
 const encoder = new TextEncoder();
 
@@ -50,7 +51,8 @@ export function belowTag(kv: KvService, tag: string): KvService {
       const listing = await kv.list({ ...options, prefix: stored(options?.prefix) });
       return { ...listing, pages: pagesOf(listing) };
     },
-    async txn({ compares, success, failure }, options) {
+    async txn(given, options) {
+      const { compares, success, failure } = inMs<Txn>(given);
       const txn = { compares: compares.map(part), success: success.map(part), failure: failure.map(part) };
       const result = await kv.txn(txn, options);
       const results = result.results.map((one) => (one.kind === 'get' ? { ...one, rows: one.rows.map(shown) } : one));
