@@ -7,7 +7,7 @@ import { fixturesUrl } from '@kvorum/server/internal/testing/fixtures.js';
 import { readIdentities } from '../backup/encryption.js';
 import { IDENTITY, KEY_FILE, OTHER_IDENTITY, RECIPIENT, setUp } from '../testing/encrypted-backups.js';
 
-test('verify says if it has not used the identity or another flag, and still succeeds', async (t) => {
+test('verify warns of an identity that it has not used, and refuses the flags of backup', async (t) => {
   const { kvorum } = await setUp(t);
   await kvorum('backup @plain');
   await kvorum(`backup @b.age --recipient ${RECIPIENT}`);
@@ -15,7 +15,7 @@ test('verify says if it has not used the identity or another flag, and still suc
   assert.match(await kvorum('backup verify @plain --identity @key --json'), /^0 .*"encrypted":false/);
   assert.match(await kvorum('backup verify @b.age --identity @key --json'), /^0 .*"encrypted":true/);
   assert.match(await kvorum('backup verify @plain --keyspace none'), /^2 .*backup verify does not take --keyspace/s);
-  for (const line of ['@plain', '@b.age --identity @key', '@plain --keyspace none --json'])
+  for (const line of ['@plain', '@b.age --identity @key'])
     assert.match(await kvorum(`backup verify ${line}`), /^0 (?!.*warning)/s, line);
 });
 

@@ -63,7 +63,10 @@ function recordOf({ json, line }: Member, keyField: string): Entry {
   return { key: fromText(key, line), value: Buffer.from(value), line };
 }
 
-/** The digits of a field in a compact record. `JSON.parse` would round a long id to another one. */
+/**
+ * The digits of a field in a compact record. `JSON.parse` would round a long id to another one. With a reviver it would
+ * show the digits, but take twice as long, and overflow the stack on a deeply nested record.
+ */
 function numberAsWritten(record: string, field: string): string | undefined {
   let depth = 0;
   let found: string | undefined;

@@ -11,7 +11,10 @@ export function checkTimeout(timeoutMs: Duration): number {
   return integerOf('timeoutMs', timeoutMs, ...timeoutRange);
 }
 
-/** Only a time may be more than a number. Text without a unit needs no warning there, because the option's name has the unit. */
+/**
+ * Only a time may also be text or a `Temporal.Duration`. Text without a unit needs no warning there, because the
+ * option's name has the unit.
+ */
 export function integerOf(name: string, given: Duration, min: number, max: number): number {
   const isTime = name.endsWith('Ms');
   const value = isTime ? wholeMs(readDuration(given) ?? Number.NaN) : given;

@@ -151,14 +151,17 @@ export function failureOf(error: unknown): BucketError {
 }
 
 /** A proxy can be the cause of these. The other failures are answers of the storage. */
-const codesOfTheWay: ReadonlySet<BucketErrorCode> = new Set([
+const proxyCodes: ReadonlySet<BucketErrorCode> = new Set([
   'BUCKET_UNAVAILABLE',
   'BUCKET_WRONG_ENDPOINT',
   'BUCKET_UNTRUSTED',
 ]);
 
-/** Adds what the variables may have to do with a failure. Only the detail may have the address of the proxy. */
-export function withSurroundings(
+/**
+ * Adds what the variables may have to do with a failure. It adds each sentence once, because retries can be nested. Only
+ * the detail may have the address of the proxy.
+ */
+export function withEnvironmentAdvice(
   error: BucketError,
   proxy: string | undefined,
   variables: NodeJS.ProcessEnv,
@@ -166,7 +169,7 @@ export function withSurroundings(
   const { code, message } = error;
   let { advice, detail } = error;
   const viaProxy = '. The request went to a proxy: check that, too, or add the host of the storage to NO_PROXY';
-  if (proxy !== undefined && codesOfTheWay.has(code) && !advice.includes(viaProxy)) {
+  if (proxy !== undefined && proxyCodes.has(code) && !advice.includes(viaProxy)) {
     advice += viaProxy;
     detail = `the proxy is ${proxy}${detail === undefined ? '' : `; ${detail}`}`;
   }

@@ -1,6 +1,7 @@
 /**
- * Connects to a bucket through the proxy that Node.js was told to use, if any. Node.js reads the variables and chooses
- * the way. This file adds what its agents lack: they cannot end a tunnel that is being opened, and don't tell the way.
+ * Connects to a bucket through the proxy that Node.js was told to use, if any. Node.js reads the variables for each
+ * request. This file adds what its agents lack: they cannot end a tunnel that is being opened, and do not say whether
+ * they have used a proxy.
  */
 import http, { type ClientRequest } from 'node:http';
 import https, { type RequestOptions } from 'node:https';

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { BucketError, type BucketPlace } from './bucket.js';
-import { type Action, failureOf, notS3, refusalOf, unavailable, withSurroundings } from './s3-answers.js';
+import { type Action, failureOf, notS3, refusalOf, unavailable, withEnvironmentAdvice } from './s3-answers.js';
 import { parseCredentials, readOptionFile } from './s3-credentials.js';
 import { FoundCredentials } from './s3-found-credentials.js';
 import { openRequest } from './s3-proxy.js';
@@ -96,7 +96,7 @@ export class S3Requests {
       } catch (error) {
         if (!(error instanceof BucketError)) throw error;
         if (error.code !== 'BUCKET_UNAVAILABLE' || pauseMs === undefined)
-          throw withSurroundings(error, this.#proxy, this.#place.variables ?? process.env);
+          throw withEnvironmentAdvice(error, this.#proxy, this.#place.variables ?? process.env);
       }
       await sleep(pauseMs, undefined, { signal });
     }

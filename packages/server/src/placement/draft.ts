@@ -63,6 +63,5 @@ export function copies({ present }: DraftShard, { nodeId }: DraftNode): number {
 }
 
 export function byZone(nodes: readonly DraftNode[]): ReadonlyMap<string, readonly DraftNode[]> {
-  const zones = Map.groupBy(nodes, ({ zone }) => zone);
-  return zones;
+  return Map.groupBy(nodes, ({ zone }) => zone);
 }
