@@ -170,7 +170,8 @@ test('the commands and flags in the sentences of the docs exist', async () => {
     const inner = command.commands.find((one) => [one.name(), ...one.aliases()].includes(first));
     if (inner !== undefined) return isKnown(inner, rest);
     if (command.registeredArguments.length === 0 && /^[a-z]/.test(first)) return false;
-    const flags = ['--help', ...command.options.map(({ long }) => long)];
+    // The executable handles --licenses itself.
+    const flags = ['--help', command === root && '--licenses', ...command.options.map(({ long }) => long)];
     return [first, ...rest].every((word) => !/^--\w/.test(word) || flags.includes(word));
   };
   const wrong = ['queue purge', 'keyspace alter a --merge'];

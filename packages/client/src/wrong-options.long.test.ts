@@ -152,7 +152,7 @@ const withArgument: Record<string, readonly [call: Call, takes: readonly unknown
   'the options of set': [({ kv }, given) => kv.set('k', '2', given), [undefined]],
   'the options of deleteDeadLetters': [({ queue }, given) => queue.deleteDeadLetters(given), [undefined]],
   'the id of a lease': [({ kv }, given) => kv.set('k', '2', { lease: { id: given } }), []],
-  maxStalenessMs: [({ kv }, given) => kv.get('k', { consistency: { maxStalenessMs: given } }), []],
+  maxStalenessMs: [({ kv }, given) => kv.get('k', { consistency: { maxStalenessMs: given } }), TEXT],
   'the prefix of a view': [({ kv }, given) => kv.prefix(given), ANY_TEXT],
   'the name of a keyspace': [({ kv }, given) => kv.keyspace(given), TEXT],
   'the name of a lock': [({ kv }, given) => kv.lock(given), TEXT],

@@ -47,9 +47,7 @@ export function createKv(execute: Execute, keyspace = '') {
     /** Reads a lease, with its keys in order if requested. */
     async getLease(id: bigint, wantsKeys = false): Promise<Kv.LeaseInfo & { readonly keys: readonly Uint8Array[] }> {
       const { lease, pages } = await run(operations.listLeaseKeys, { id });
-      const keys: Uint8Array[] = [];
-      if (wantsKeys) for await (const page of pages) keys.push(...page);
-      return { ...lease, keys };
+      return { ...lease, keys: wantsKeys ? (await Array.fromAsync(pages)).flat() : [] };
     },
     /** All leases of the keyspace. */
     leases: () => run(operations.listLeases, {}).then(allLeases),

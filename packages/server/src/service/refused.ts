@@ -1,4 +1,5 @@
 /** Errors for invalid requests. Nothing was written. `field` is the name that the caller has used. */
+import { adviceForTime, timeAsText } from '@kvorum/client/internal/base/quantity.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { FailureReason } from '../shard/outcome.js';
 
@@ -34,4 +35,13 @@ export function reasonOf(error: KvorumError): ErrorReason | undefined {
 /** @param names fields that exclude each other, as in `ttl and lease` */
 export function conflict(field: string, names: string): KvorumError {
   return refusedWith(field, `${names} cannot be combined`, `one of ${names}`);
+}
+
+export function refusedTime(field: string, given: unknown, mostMs: number): KvorumError {
+  return refused(field, `${field} is ${show(timeAsText(given))}`, `1 to ${mostMs} ms${adviceForTime(given)}`);
+}
+
+export function show(value: unknown): string {
+  if (value === undefined) return 'missing';
+  return typeof value === 'number' || typeof value === 'string' ? JSON.stringify(value) : `of type ${typeof value}`;
 }

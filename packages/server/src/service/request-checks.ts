@@ -3,7 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
-import { adviceForTime, type Duration, timeAsText } from '@kvorum/client/internal/base/quantity.js';
+import { type Duration, timeAsText } from '@kvorum/client/internal/base/quantity.js';
 import { earlierWritesMax, keyBytesMax, type KvorumError } from '@kvorum/protocol';
 import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
@@ -29,7 +29,7 @@ import type {
   WriteSession,
 } from './kv-service.js';
 import { CURSOR_CHARS_MAX, invalidCursor } from './merged/cursor.js';
-import { conflict, refused, refusedWith, withReason } from './refused.js';
+import { conflict, refused, refusedTime, refusedWith, show, withReason } from './refused.js';
 import { defaultLimits, type RequestLimits } from './request-limits.js';
 
 /** Longest request timeout. */
@@ -138,7 +138,7 @@ export function checkLifetime({ ttlMs, lease }: Pick<PutOptions, 'ttlMs' | 'leas
 
 export function checkTtl(ttlMs: unknown, most: number): void {
   if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= 1 && Number(ttlMs) <= most) return;
-  throw refused('ttlMs', `ttlMs is ${show(timeAsText(ttlMs))}`, `1 to ${most} ms${adviceForTime(ttlMs)}`);
+  throw refusedTime('ttlMs', ttlMs, most);
 }
 
 export function checkLease(lease: unknown, least: bigint): void {
@@ -359,8 +359,7 @@ function checkRead(options: ReadOptions): void {
     const allowed = 'only with consistency maxStaleness';
     throw refusedWith('maxStalenessMs', `maxStalenessMs works ${allowed}: set that, or omit maxStalenessMs`, allowed);
   }
-  const allowed = `1 to ${MAX_STALENESS_MS_MAX} ms${adviceForTime(maxStalenessMs)}`;
-  throw refused('maxStalenessMs', `maxStalenessMs is ${show(timeAsText(maxStalenessMs))}`, allowed);
+  throw refusedTime('maxStalenessMs', maxStalenessMs, MAX_STALENESS_MS_MAX);
 }
 
 function isStaleness(ms: unknown): boolean {
@@ -393,9 +392,4 @@ function requireBytes(value: unknown, field: string): Uint8Array {
   if (value instanceof Uint8Array) return value;
   const found = value === null ? 'null' : typeof value;
   throw refused(field, `the ${field} is of type ${found}`, 'a string or a Uint8Array');
-}
-
-function show(value: unknown): string {
-  if (value === undefined) return 'missing';
-  return typeof value === 'number' || typeof value === 'string' ? JSON.stringify(value) : `of type ${typeof value}`;
 }
