@@ -33,8 +33,8 @@ export interface Deadlines {
 export class TestTime {
   readonly #work = new DeferredWork();
   readonly #node = new SteppedClock(this.#work);
-  readonly program = new SteppedClock(this.#work);
-  readonly upkeep = new SteppedClock(this.#work);
+  readonly program = new SteppedClock(this.#work, this.#node.wallMs());
+  readonly upkeep = new SteppedClock(this.#work, this.#node.wallMs());
   readonly node: Clock = {
     nowMs: () => this.#node.nowMs(),
     wallMs: () => this.#node.wallMs(),

@@ -33,14 +33,15 @@ interface Waiting {
 /** Counts whole milliseconds. A timer without a delay needs no step: it runs as deferred work. */
 export class SteppedClock implements Clock {
   readonly #work: DeferredWork;
-  readonly #startWallMs = Date.now();
+  readonly #startWallMs: number;
   /** Sorted; the timer that is due first is the last. */
   readonly #timers: Waiting[] = [];
   #nowMs = 0;
   #order = 0;
 
-  constructor(work: DeferredWork) {
+  constructor(work: DeferredWork, startWallMs = Date.now()) {
     this.#work = work;
+    this.#startWallMs = startWallMs;
   }
 
   /** The time until the next timer is due; Infinity without one. */
