@@ -1,6 +1,6 @@
 /** The keys of age on the command line, and reading an encrypted backup. No message has a secret key. */
 import type { AgeFailure } from '@kvorum/server/internal/env/real-age.js';
-import { isIdentity, recipientProblem } from '@kvorum/server/options/age-keys.js';
+import { isIdentity, problemAmong } from '@kvorum/server/options/age-keys.js';
 import { decodeText } from '@kvorum/server/internal/env/decode-text.js';
 import { Option } from 'commander';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
@@ -27,7 +27,7 @@ export function identityOption(): Option {
 export function readRecipients(given: readonly string[] = []): readonly string[] {
   const recipients = given.flatMap((list) => list.split(',')).map((one) => one.trim());
   for (const [at, recipient] of recipients.entries()) {
-    const problem = recipientProblem(recipient);
+    const problem = problemAmong(recipient, recipients);
     if (problem !== undefined) throw usageError(`--recipient${recipients.length > 1 ? ` ${at + 1}` : ''} ${problem}`);
   }
   return [...new Set(recipients)];

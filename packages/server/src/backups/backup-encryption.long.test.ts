@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { decrypt, encrypt } from '../env/real-age.js';
 import { isIdentity, recipientProblem } from '../options/age-keys.js';
+import { resolveOptions } from '../options/resolve-options.js';
 import { encryptBackup } from './backup-encryption.js';
 
 const backup = readFileSync(new URL('../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
@@ -42,15 +43,24 @@ test('a secret key is refused as a recipient, and never repeated', () => {
 });
 
 test('each recipient can decrypt a backup, and nobody else', async () => {
-  const names: string[] = [];
-  const file = await buffer(
-    encryptBackup({ encrypt }, [recipient, hybridRecipient], streamOf(backup), ({ keyspaces }) =>
-      names.push(...keyspaces.map(({ name }) => name)),
-    ),
-  );
-  assert.ok(names.includes('default'));
-  for (const key of [identity, hybrid]) assert.deepEqual(await buffer(decrypt([key], streamOf(file))), backup);
-  await assert.rejects(buffer(decrypt([await generateX25519Identity()], streamOf(file))), { failure: 'identity' });
+  for (const generate of [generateX25519Identity, generateHybridIdentity]) {
+    const keys = [await generate(), await generate()];
+    const recipients = await Promise.all(keys.map((key) => identityToRecipient(key)));
+    const names: string[] = [];
+    const file = await buffer(
+      encryptBackup({ encrypt }, recipients, streamOf(backup), ({ keyspaces }) =>
+        names.push(...keyspaces.map(({ name }) => name)),
+      ),
+    );
+    assert.ok(names.includes('default'));
+    for (const key of keys) assert.deepEqual(await buffer(decrypt([key], streamOf(file))), backup);
+    await assert.rejects(buffer(decrypt([await generate()], streamOf(file))), { failure: 'identity' });
+  }
+});
+
+test('keys of both kinds are refused with the options, and not only when a backup is due', () => {
+  const options = { storage: 'memory', backupDir: 'saved', backupRecipients: [hybridRecipient, recipient] } as const;
+  assert.throws(() => resolveOptions(options), /backupRecipients.* is no post-quantum key.*only one kind/);
 });
 
 test('a backup that is cut, is damaged or breaks off is not encrypted to an end', async () => {

@@ -18,6 +18,15 @@ export function recipientProblem(text: string): string | undefined {
   return 'is not a public key of age, such as "age-keygen -y FILE" prints (age1…); file names, SSH keys and keys of plugins do not work';
 }
 
+/** The same for one of several keys that are used together. age refuses to mix the two kinds. */
+export function problemAmong(text: string, all: readonly string[]): string | undefined {
+  const isPostQuantum = (key: string): boolean => key.startsWith('age1pq1');
+  const isMixed = !isPostQuantum(text) && all.some(isPostQuantum);
+  const mixed =
+    'is no post-quantum key, so it would undo the protection of the one that is; give keys of only one kind';
+  return recipientProblem(text) ?? (isMixed ? mixed : undefined);
+}
+
 /** Whether this is a secret key as `age-keygen` writes it. */
 export function isIdentity(text: string): boolean {
   return IDENTITY.test(text) && hasChecksum(text.toLowerCase());

@@ -1,5 +1,5 @@
 /** The options of scheduled backups: their rows of the table, the kinds of their values, and the rules between them. */
-import { recipientProblem } from './age-keys.js';
+import { problemAmong } from './age-keys.js';
 import {
   BUCKET_ADDRESS_ALLOWED,
   endpointKind,
@@ -105,7 +105,7 @@ function recipients(countMax: number): OptionKind<readonly string[]> {
     const keys = readList(given);
     if (keys?.join() === 'none' || (Array.isArray(given) && given.length === 0)) return { value: [] };
     if (keys === undefined || keys.length === 0 || keys.length > countMax) return undefined;
-    return keys.every((key) => recipientProblem(key) === undefined) ? { value: keys } : undefined;
+    return keys.every((key) => problemAmong(key, keys) === undefined) ? { value: keys } : undefined;
   };
   const allowed = `up to ${countMax} public keys of age; or "none"`;
   return {
@@ -114,7 +114,9 @@ function recipients(countMax: number): OptionKind<readonly string[]> {
     placeholder: 'age1…,…',
     read,
     refusal(given) {
-      const problem = readList(given)?.map(recipientProblem).find(Boolean);
+      const problem = readList(given)
+        ?.map((key, _at, keys) => problemAmong(key, keys))
+        .find(Boolean);
       return `a value (not shown) ${problem ?? `is invalid; allowed: ${allowed}`}`;
     },
     show: (value) => (value.length === 0 ? 'none' : value.join(',')),
