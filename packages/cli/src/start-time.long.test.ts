@@ -32,7 +32,7 @@ test('--version loads nothing else', async () => {
     assert.match(out, /^\d+\.\d+\.\d+\n$/);
     assert.deepEqual(
       urls.map((url) => url.replace(/^.*\/packages\//, '')),
-      ['cli/dist/bin.js', 'server/dist/node/version.js'],
+      ['cli/dist/bin.js', 'client/dist/node/require-node.js', 'server/dist/node/version.js'],
     );
   }
 });

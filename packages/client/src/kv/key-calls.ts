@@ -16,7 +16,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { type KeyValue, keyValueOf } from '../base/key-value.js';
-import type { Duration } from '../base/quantity.js';
+import { adviceForTime, type Duration } from '../base/quantity.js';
 import { traceMethods } from '../base/spans.js';
 import {
   type GetOperation,
@@ -232,7 +232,7 @@ function expiryOf(ttl: Duration): Init<Pick<ExpireRequest, 'ttlMs' | 'never'>> {
   try {
     return { ttlMs: durationMs('ttl', ttl) };
   } catch (error) {
-    const isPlain = error instanceof ClientError && typeof ttl !== 'object';
+    const isPlain = error instanceof ClientError && adviceForTime(ttl) === '';
     throw isPlain ? invalidArgument('ttl', `${error.message}, or 'never'`) : error;
   }
 }

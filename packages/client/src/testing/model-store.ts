@@ -110,6 +110,7 @@ export class ModelStore {
   /** The current rows, whatever revision is requested. */
   #page({ limit, revision, reverse, keysOnly, close, pageBytes, ...range }: ListRequest): Init<ListPageResponse> {
     if (close) return {};
+    if (range.keys.length > 0) return this.#pageOfKeys(range.keys);
     const keys = reverse ? this.#keysIn(range).reverse() : this.#keysIn(range);
     const rows: Init<ListedRow>[] = [];
     let bytes = 0;
@@ -123,6 +124,19 @@ export class ModelStore {
     const nextKey = Buffer.from(keys[count] ?? '');
     const pageToken = nextKey.length === 0 || count === limit ? 0 : range.pageToken + 1;
     return { rows: encodeRows({ rows }), count, revision: revision || this.revision, nextKey, pageToken };
+  }
+
+  /** As a node does, it ends before the first key that does not fit, and has an empty row for a missing one. */
+  #pageOfKeys(keys: readonly Uint8Array[]): Init<ListPageResponse> {
+    const rows: Init<ListedRow>[] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      const row = this.rows.get(Buffer.from(key).toString());
+      bytes += key.length + (row?.value.length ?? 0);
+      if (bytes > PAGE_BYTES) break;
+      rows.push(row === undefined ? {} : { key, ...row });
+    }
+    return { rows: encodeRows({ rows }), count: rows.length, revision: this.revision };
   }
 
   #keysIn({ prefix, start, end }: Pick<ListRequest, 'prefix' | 'start' | 'end'>): string[] {
