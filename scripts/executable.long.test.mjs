@@ -146,7 +146,7 @@ describe('the executable', { skip: process.platform !== 'linux' && 'needs Linux'
 
     const store = 'data/shards/shard-1/store-1/data.mdb';
     const bytes = readFileSync(join(cwd, store));
-    for (let at; (at = bytes.indexOf('value-100.')) >= 0; ) bytes.fill(0, at - (at % 4096), at - (at % 4096) + 4096);
+    for (let at; (at = bytes.indexOf('value-100.')) >= 0;) bytes.fill(0, at - (at % 4096), at - (at % 4096) + 4096);
     write(store, bytes);
     assert.equal(run(serve.split(' ')).signal, 'SIGABRT');
     const { status, stderr } = run(serve.split(' '));

@@ -46,7 +46,10 @@ test('import levels: packages', () => {
   assert.deepEqual(levels('packages/core/src/raft/a.ts', "import fs from 'node:fs';"), [
     'core must not import Node\'s "node:fs"',
   ]);
-  assert.deepEqual(levels('packages/core/src/raft/a.test.ts', "import 'node:test';\nimport fc from 'fast-check';"), []);
+  assert.deepEqual(
+    levels('packages/core/src/raft/a.test.ts', "import 'node:test';\nimport * as fc from 'fast-check';"),
+    [],
+  );
 });
 
 test('import levels: folders', () => {

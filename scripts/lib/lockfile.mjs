@@ -49,7 +49,7 @@ export function platformOf(name) {
 
 /** The lockfile key of `name`, as Node would find it from the package at `from`; undefined if it is missing. */
 function resolve(packages, from, name) {
-  for (let folder = from; ; ) {
+  for (let folder = from; ;) {
     const key = folder === '' ? `node_modules/${name}` : `${folder}/node_modules/${name}`;
     if (key in packages) return key;
     if (folder === '') return undefined;

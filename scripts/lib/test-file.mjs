@@ -142,5 +142,5 @@ function runProcess(paths, { timeoutMs, tmpdir, onFile }) {
  * @returns {Promise<void>} never rejects
  */
 export async function runTestFiles(paths, options) {
-  for (let rest = paths; rest.length > 0; ) rest = await runProcess(rest, options);
+  for (let rest = paths; rest.length > 0;) rest = await runProcess(rest, options);
 }

@@ -24,8 +24,8 @@ test('FC_SEED is the seed of properties', async (t) => {
   const { env } = process;
   t.after(() => Object.assign(process, { env }));
   process.env = { ...env, FC_SEED: '42' };
-  const { notes } = await outcome(`import fc from ${JSON.stringify(import.meta.resolve('fast-check'))};
-    test('a', (t) => t.diagnostic(String(fc.check(fc.property(fc.nat(), () => true)).seed)));`);
+  const { notes } = await outcome(`import * as fc from ${JSON.stringify(import.meta.resolve('fast-check'))};
+    test('a', (t) => fc.assert(fc.property(fc.nat(), () => false)).catch(({ message }) => t.diagnostic(/seed: (\\d+)/.exec(message)[1])));`);
   assert.deepEqual(notes, ['42']);
 });
 

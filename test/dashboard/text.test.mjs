@@ -1,7 +1,7 @@
 // The parts of the key editor that only work on text.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { diffLines, showValue, withLineEnds } from '../../packages/dashboard/dist/diff.js';
 import { formatJson, isJson } from '../../packages/dashboard/dist/json.js';
 import { keyPath, nameOf, showKey } from '../../packages/dashboard/dist/key.js';
@@ -22,9 +22,9 @@ const { tokens } = fc.letrec((tie) => {
   return { tokens: fc.oneof({ maxDepth: 4 }, fc.tuple(literal), string, ...nested) };
 });
 
-test('formatting JSON changes only the white space between its tokens', () => {
-  holds(tokens, fc.infiniteStream(textOf(' ', '\t', '\r', '\n')), (all, gaps) => {
-    const text = all.map((token) => gaps.next().value + token).join('');
+test('formatting JSON changes only the white space between its tokens', async () => {
+  await holds(tokens, fc.iterator(textOf(' ', '\t', '\r', '\n')), (all, gaps) => {
+    const text = all.map((token) => (gaps.next().value ?? '') + token).join('');
     assert.ok(isJson(text));
     let rest = formatJson(text);
     for (const token of all) {
@@ -36,8 +36,8 @@ test('formatting JSON changes only the white space between its tokens', () => {
   });
 });
 
-test('formatted JSON has the usual layout, and a bounded size', () => {
-  holds(fc.jsonValue(), (value) => formatJson(JSON.stringify(value)) === JSON.stringify(value, undefined, 2));
+test('formatted JSON has the usual layout, and a bounded size', async () => {
+  await holds(fc.jsonValue(), (value) => formatJson(JSON.stringify(value)) === JSON.stringify(value, undefined, 2));
   const deep = '['.repeat(20_000) + ']'.repeat(20_000);
   assert.ok(formatJson(deep).length < 70 * deep.length);
   const long = JSON.stringify('\\'.repeat(500_000));
@@ -46,9 +46,9 @@ test('formatted JSON has the usual layout, and a bounded size', () => {
 
 const inTextarea = (text) => text.replace(/\r\n?/g, '\n');
 
-test('an edit keeps the line ends before and after it, and the lines that the user sees', () => {
+test('an edit keeps the line ends before and after it, and the lines that the user sees', async () => {
   const stored = textOf('a', 'b', '\n', '\r', '\r\n');
-  holds(stored, fc.nat(), fc.nat(), textOf('x', '\n'), (before, from, length, typed) => {
+  await holds(stored, fc.nat(), fc.nat(), textOf('x', '\n'), (before, from, length, typed) => {
     const units = before.match(/\r\n|./gs) ?? [];
     const start = from % (units.length + 1);
     const [head, tail] = [units.slice(0, start).join(''), units.slice(start + (length % 3)).join('')];
@@ -61,9 +61,9 @@ test('an edit keeps the line ends before and after it, and the lines that the us
   assert.equal(withLineEnds('a\r\nb', 'a\nb\n', 4), 'a\r\nb\r\n');
 });
 
-test('a diff leads from one text to the other, and has at most two unchanged lines at each side of a change', () => {
+test('a diff leads from one text to the other, and has at most two unchanged lines at each side of a change', async () => {
   const lines = fc.array(fc.constantFrom('a', 'a', 'a', 'b', 'c', ''), { minLength: 1, maxLength: 30, size: 'max' });
-  holds(lines, lines, (old, now) => {
+  await holds(lines, lines, (old, now) => {
     const diff = diffLines(old.join('\n'), now.join('\n'));
     const [left, right] = [[...old], [...now]];
     for (const line of diff) {
@@ -77,8 +77,8 @@ test('a diff leads from one text to the other, and has at most two unchanged lin
   });
 });
 
-test('two long versions of a value show where they differ', () => {
-  holds(fc.nat(1_000), fc.nat(1_000), (before, after) => {
+test('two long versions of a value show where they differ', async () => {
+  await holds(fc.nat(1_000), fc.nat(1_000), (before, after) => {
     const [a, b] = ['A', 'B'].map((letter) => ({ value: 'x'.repeat(before) + letter + 'y'.repeat(after) }));
     assert.match(showValue(a, b), /A/);
     assert.ok(showValue(a, b).length <= 201);
@@ -86,15 +86,18 @@ test('two long versions of a value show where they differ', () => {
   assert.deepEqual([showValue({ valueBase64: 'AP8=' }), showValue({})], ['base64:AP8=', '']);
 });
 
-test('different names look different, and the same in a list and above the editor', () => {
+test('different names look different, and the same in a list and above the editor', async () => {
   const names = textOf('a', ' ', '\u00a0', '\u200b', '\n', '\u202e', '%', '😀');
   const seen = (key) =>
     showKey({ key })
       .replace(/\p{Cf}/gu, '')
       .replace(/\s+/g, ' ')
       .trim();
-  holds(names, (key) => seen(key) === showKey({ key }) && nameOf(`/ks/a${keyPath({ key })}`) === showKey({ key }));
-  holds(names, names, (a, b) => a === b || seen(a) !== seen(b));
+  await holds(
+    names,
+    (key) => seen(key) === showKey({ key }) && nameOf(`/ks/a${keyPath({ key })}`) === showKey({ key }),
+  );
+  await holds(names, names, (a, b) => a === b || seen(a) !== seen(b));
   assert.deepEqual(['a b', 'a '].map(seen), ['a b', '"a "']);
   assert.equal(nameOf('/kv/a%ff'), 'base64:Yf8=');
 });

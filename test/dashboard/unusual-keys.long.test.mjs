@@ -57,7 +57,7 @@ test('the measurement of scrolling includes work after an await', { skip }, asyn
     const block = async () => {
       await (await fetch('/version')).json();
       // Counts only the steps of the clock in which this thread has run.
-      for (let usedMs = 0, before = performance.now(); usedMs < 300; ) {
+      for (let usedMs = 0, before = performance.now(); usedMs < 300;) {
         const now = performance.now();
         usedMs += Math.min(now - before, 0.2);
         before = now;

@@ -22,7 +22,7 @@ export async function openLoop({ rate, count, send, clock = realClock }) {
   const open = [];
   let failed = 0;
   let lateMs = 0;
-  for (let n = 0; n < count; ) {
+  for (let n = 0; n < count;) {
     const nowMs = clock.nowMs();
     for (; n < count && dueMs(startMs, n, rate) <= nowMs; n += 1) {
       const at = n;

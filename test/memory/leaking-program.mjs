@@ -23,7 +23,7 @@ const ignore = () => undefined;
 
 /** Runs `step` this many times at once, again and again. */
 async function repeat(times, pauseMs, step) {
-  for (let next = 0; ; ) {
+  for (let next = 0; ;) {
     const results = await Promise.allSettled(Array.from({ length: times }, async () => step(next++)));
     await sleep(results.some(({ status }) => status === 'rejected') ? 500 : pauseMs);
   }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { slotOf } from '@kvorum/protocol';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ServerProcess } from '../lib/server-process.mjs';
 
 const isMissing = ['redis-server', 'redis-cli'].some((name) => spawnSync(name, ['--version']).status !== 0);
@@ -17,7 +17,10 @@ test('every key has the slot that `redis-cli cluster keyslot` gives', {
 }, async (t) => {
   const socket = await startRedis(t);
   const byte = fc.oneof(fc.constantFrom(...Buffer.from('{}a')), fc.nat(255));
-  const keys = fc.sample(fc.array(byte, { minLength: 1, maxLength: 40, size: 'medium' }), { seed: 1, numRuns: 5_000 });
+  const keys = await fc.sample(fc.array(byte, { minLength: 1, maxLength: 40, size: 'medium' }), {
+    seed: 1,
+    numRuns: 5_000,
+  });
   const quoted = (key) => `"${key.map((one) => `\\x${one.toString(16).padStart(2, '0')}`).join('')}"`;
   const input = keys.map((key) => `cluster keyslot ${quoted(key)}\n`).join('');
   const { stdout } = spawnSync('redis-cli', ['-s', socket], { input, encoding: 'utf8' });

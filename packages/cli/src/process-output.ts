@@ -53,7 +53,7 @@ export function guardOutput(): ProcessOutput {
 function writeWhole(stream: Writable & { readonly fd: number }): void {
   stream._write = (chunk: Buffer, _encoding, done) => {
     try {
-      for (let at = 0; at < chunk.length; ) at += writeSync(stream.fd, chunk, at);
+      for (let at = 0; at < chunk.length;) at += writeSync(stream.fd, chunk, at);
     } catch (error) {
       done(error instanceof Error ? error : new Error(String(error)));
       return;

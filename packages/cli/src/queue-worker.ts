@@ -262,7 +262,7 @@ function programError(how: string, stderr: string): Error {
 
 /** Another thread writes it. The worker can continue without stderr. */
 async function writeToStderr(bytes: Buffer): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     try {
       at += (await promisify(write)(process.stderr.fd, bytes, at)).bytesWritten;
     } catch (error) {

@@ -106,7 +106,7 @@ test('recipes, adapters and watches work while the replica moves, directly and t
   const writes = (): number =>
     direct.stats().servers.find(({ address }) => address === nodeOf(next).clientAddress)?.writes ?? 0;
   const before = writes();
-  for (const untilMs = Date.now() + PATIENCE_MS; writes() === before; ) {
+  for (const untilMs = Date.now() + PATIENCE_MS; writes() === before;) {
     assert.ok(Date.now() < untilMs, 'the client follows the replica');
     await direct.keyspace('app').set('a', '1');
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { keyBytesMax } from '@kvorum/protocol';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { connect, createClient } from './connect.js';
 import type { Txn } from './kv/txn.js';
 import type { Kv } from './kv-interface.js';
@@ -73,7 +73,7 @@ for (const kind of ['client', 'node'] as const) {
         expected.toReversed(),
       );
     };
-    await fc.assert(fc.asyncProperty(bytesOf(1), wanted, check), { seed: 28, numRuns: 150 });
+    await fc.assert(fc.property(bytesOf(1), wanted, check), { seed: 28, numRuns: 150 });
   });
 }
 

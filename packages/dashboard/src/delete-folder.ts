@@ -63,7 +63,7 @@ export async function deleteFolder(place: KeyPlace, signal: AbortSignal, onCount
     // Without this end, the delete would follow a program that appends keys.
     const [last = ''] = (await requestRows(`${base}/kv/?keys&reverse&limit=1&prefix=${percent(start)}`)).map(binaryOf);
     // The node logs a large delete by its first list.
-    for (let range = `prefix=${percent(start)}&forDelete`; ; ) {
+    for (let range = `prefix=${percent(start)}&forDelete`; ;) {
       // The sizes keep each list of Undo short.
       const response = await request(`${base}/kv/?preview&limit=${KEYS_PER_STEP}&${range}`);
       const cursor = response.headers.get('X-Kvorum-Cursor');

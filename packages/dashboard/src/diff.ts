@@ -22,7 +22,7 @@ export function diffLines(before: string, after: string): readonly string[] {
     lines.push(...same, ...changed);
     same = [];
   };
-  for (let i = 0, j = 0; i < old.length || j < now.length; ) {
+  for (let i = 0, j = 0; i < old.length || j < now.length;) {
     const [a, b] = [old[i], now[j]];
     const added = a === b ? 0 : a === undefined ? 1 : now.slice(j, j + SEARCHED_LINES).indexOf(a);
     const removed = a === b ? 0 : b === undefined ? 1 : old.slice(i, i + SEARCHED_LINES).indexOf(b);

@@ -96,7 +96,7 @@ async function readKeys(
 ): Promise<ReadonlyMap<string, Row>> {
   const found = new Map<string, Row>();
   let left = keys.map((key) => binaryOf({ key })).sort();
-  for (let limit = Math.min(left.length, KEYS_PER_REQUEST); left.length > 0; ) {
+  for (let limit = Math.min(left.length, KEYS_PER_REQUEST); left.length > 0;) {
     const range = { start: bytesOf(left[0] ?? ''), end: bytesOf(`${left.at(-1)}\0`), revision };
     const rows = await requestRows(`${pathOf(keyspace, range)}&limit=${limit}${keysOnly ? '&keys' : ''}`);
     for (const row of rows) if (row.key !== undefined) found.set(row.key, row);

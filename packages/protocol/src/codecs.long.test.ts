@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as api from './api/kv.js';
 import { decodePutRequest, decodeRangeRequest } from './etcd/keys.js';
 import { decodeBatchOperation } from './kvorum/v1/batch.js';
@@ -29,10 +29,10 @@ test('a message with one large value takes little more memory than the value', (
   }
 });
 
-test('every message is encoded exactly as by protobufjs, and decoded to the original', () => {
+test('every message is encoded exactly as by protobufjs, and decoded to the original', async () => {
   assert.equal(testedTypes.length > 35, true);
   for (const { type, encode, decode } of testedTypes) {
-    fc.assert(
+    await fc.assert(
       fc.property(randomMessage(type), (message) => {
         const bytes = encode(message);
         assert.deepEqual(Buffer.from(bytes), Buffer.from(type.encode(asOracle(type, message)).finish()));
@@ -43,9 +43,9 @@ test('every message is encoded exactly as by protobufjs, and decoded to the orig
   }
 });
 
-test('a message that is cut at any byte is refused, or decoded as a shorter one', () => {
+test('a message that is cut at any byte is refused, or decoded as a shorter one', async () => {
   for (const { type, decode, encode } of testedTypes) {
-    fc.assert(
+    await fc.assert(
       fc.property(randomMessage(type, 1), (message) => {
         const bytes = encode(message);
         for (let end = 0; end < bytes.length; end += 1) {
@@ -62,7 +62,7 @@ test('a message that is cut at any byte is refused, or decoded as a shorter one'
   }
 });
 
-test('random and damaged bytes are decoded, or refused with a ProtoError', () => {
+test('random and damaged bytes are decoded, or refused with a ProtoError', async () => {
   for (const { type, decode, encode } of testedTypes) {
     const damaged = fc
       .tuple(randomMessage(type, 1), fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }))
@@ -71,7 +71,7 @@ test('random and damaged bytes are decoded, or refused with a ProtoError', () =>
         for (const [at, byte] of changes) if (bytes.length > 0) bytes[at % bytes.length] = byte;
         return bytes;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 64 }), damaged), (bytes) => {
         try {
           decode(bytes);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { keyAfter, prefixEnd } from './key-range.js';
 import { hasTag, slotOf, slotOfRange } from './slots.js';
 
@@ -15,7 +15,7 @@ test('a key has the slot of its first tag, or of all its bytes', () => {
   }
 });
 
-test('a range has a slot only if all its keys have it, as one key and a prefix with a tag do', () => {
+test('a range has a slot only if all its keys have it, as one key and a prefix with a tag do', async () => {
   const key = fc.string({ unit: fc.constantFrom('{', '}', 'a', '~', '|', '\0'), maxLength: 5 }).map(bytes);
   const property = fc.property(key, key, key, key, (head, from, to, other) => {
     const [start, end, inside] = [from, to, other].map((rest) => Buffer.concat([head, rest]));
@@ -25,5 +25,5 @@ test('a range has a slot only if all its keys have it, as one key and a prefix w
     const slot = slotOfRange(start, end);
     if (slot !== undefined && start.compare(inside) <= 0 && inside.compare(end) < 0) assert.equal(slotOf(inside), slot);
   });
-  fc.assert(property, { seed: 1, numRuns: 3_000 });
+  await fc.assert(property, { seed: 1, numRuns: 3_000 });
 });

@@ -107,7 +107,7 @@ export class ThroughNodes {
     const pairOf = ({ key, value }) => [key, value];
     requireSame((await get('')).map(pairOf), this.#rows, 'the list');
     const rows = [];
-    for (let query = ''; query !== undefined; ) {
+    for (let query = ''; query !== undefined;) {
       rows.push(...(await get(`&reverse&limit=${LIMIT}${query}`)));
       query = rows.at(-1).cursor === undefined ? undefined : `&cursor=${rows.pop().cursor}`;
     }

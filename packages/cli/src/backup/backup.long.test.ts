@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Server, startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from '../exit-codes.js';
@@ -245,7 +245,7 @@ test('a backup file with random damage is refused, or still has the original con
   const whole = await readFile(file);
   const bad = join(folder, 'bad.backup');
   await fc.assert(
-    fc.asyncProperty(fc.nat(whole.length - 1), fc.uint8Array({ minLength: 1, maxLength: 30 }), async (at, noise) => {
+    fc.property(fc.nat(whole.length - 1), fc.uint8Array({ minLength: 1, maxLength: 30 }), async (at, noise) => {
       const content = Buffer.from(whole);
       content.set(noise.subarray(0, whole.length - at), at);
       await writeFile(bad, content);

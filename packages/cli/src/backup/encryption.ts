@@ -94,7 +94,7 @@ export async function* decrypted(
   const { AgeError, decrypt } = await import('@kvorum/server/internal/env/real-age.js');
   try {
     let start = Buffer.alloc(0);
-    for (let next; start.length < KIND_BYTES && (next = await source.next()).done !== true; )
+    for (let next; start.length < KIND_BYTES && (next = await source.next()).done !== true;)
       start = Buffer.concat([start, next.value]);
     async function* all(): AsyncGenerator<Uint8Array> {
       yield start;

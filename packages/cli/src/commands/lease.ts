@@ -150,7 +150,7 @@ function revokeCommand(terminal: Terminal): Command {
 
 async function revokeOfOwner(terminal: Terminal, flags: ClientFlags, owner: string): Promise<void> {
   const sum = { revoked: 0, deleted: 0 };
-  for (let cursor: number | undefined = 0; cursor !== undefined; ) {
+  for (let cursor: number | undefined = 0; cursor !== undefined;) {
     const target: string = withQuery('/leases', { owner, cursor: String(cursor) });
     const { shown } = await askKeys(terminal, flags, { method: 'DELETE', target }, revokedStep);
     sum.revoked += shown.revoked;
@@ -177,7 +177,7 @@ async function keepAliveOn(terminal: Terminal, flags: ClientFlags, { id, ttlMs }
   const timeout = Math.max(100, Math.min(flags.timeout ?? PAUSE_MS_MAX, 10_000, Math.floor(ttlMs / 3)));
   try {
     let heardMs = performance.now();
-    for (let pauseMs = ttlMs / 3; ; ) {
+    for (let pauseMs = ttlMs / 3; ;) {
       await pause(pauseMs);
       const sentMs = performance.now();
       try {

@@ -82,7 +82,7 @@ test('a watch continues after any of its lines, also within a transaction', asyn
   const [, first = ''] = /--cursor (\S+)\n$/.exec(terminal.err()) ?? [];
   await kv.deletePrefix('k/');
   const seen: unknown[] = [];
-  for (let cursor = first; seen.length < 11; ) {
+  for (let cursor = first; seen.length < 11;) {
     const [line] = lines(await kvorum('watch', '--json', '--limit', '1', '--cursor', cursor));
     seen.push(line?.key);
     cursor = line?.cursor ?? '';

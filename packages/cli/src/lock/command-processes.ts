@@ -182,7 +182,7 @@ export class CommandProcesses {
       groups.has(row.group) ||
       row.has(this.#mark);
     // Each process that is found can reveal more: its children and its group.
-    for (let count = -1; count !== found.size; ) {
+    for (let count = -1; count !== found.size;) {
       count = found.size;
       for (const row of candidates) {
         if (found.has(row) || !belongs(row)) continue;

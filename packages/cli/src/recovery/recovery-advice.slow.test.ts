@@ -27,7 +27,7 @@ async function machines(t: TestContext) {
     return output;
   };
   const printed = async (line: string, pattern: RegExp, isDone = (_output: string) => true): Promise<string> => {
-    for (const untilMs = performance.now() + WAIT_MS; ; ) {
+    for (const untilMs = performance.now() + WAIT_MS; ;) {
       const { output } = await typeLine(t, line).ended;
       if (pattern.test(output) && isDone(output)) return output;
       assert.ok(performance.now() < untilMs, `no ${pattern} from ${line}: ${output}`);

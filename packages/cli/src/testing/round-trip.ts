@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { parse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { run } from './run.js';
 
 const PARTS = [
@@ -39,7 +39,7 @@ export async function emptyNode(t: TestContext) {
 export function testRoundTrip(format: string): void {
   test(`${format}: any keys, values and times of expiry survive`, async (t) => {
     const { node, kvorum } = await emptyNode(t);
-    const property = fc.asyncProperty(anyRows, async (rows) => {
+    const property = fc.property(anyRows, async (rows) => {
       const clear = async () => Promise.all((await node.list().toArray()).map(({ key }) => node.delete(key)));
       const startedMs = Date.now();
       await clear();

@@ -24,7 +24,7 @@ export class RightsCheck {
 
   add(key: Buffer): void {
     let low = 0;
-    for (let high = this.#borders.length; low < high; ) {
+    for (let high = this.#borders.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (key.compare(this.#borders[middle] ?? key) < 0) high = middle;
       else low = middle + 1;

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toBytes, toText, valueBytes } from './bytes.js';
 import { KeyPrefix } from './key-prefix.js';
 import { keyValueOf } from './key-value.js';
 
-test('text is UTF-8, short or long, with or without characters beyond ASCII', () => {
+test('text is UTF-8, short or long, with or without characters beyond ASCII', async () => {
   const text = fc.oneof(fc.string({ maxLength: 100 }), fc.string({ unit: 'binary', maxLength: 100 }));
-  fc.assert(
+  await fc.assert(
     fc.property(text, (each) => {
       assert.deepEqual(Buffer.from(toBytes('value', each)), Buffer.from(each));
       assert.equal(toText(toBytes('value', each)), each);

@@ -41,7 +41,7 @@ export function* stepsOf<Item>(
   itemsMax: number,
   size = new StepSize(),
 ): Generator<readonly Item[]> {
-  for (let end = 0; end < items.length; ) {
+  for (let end = 0; end < items.length;) {
     const start = end;
     let bytes = 0;
     for (; end < items.length && end - start < itemsMax; end += 1) {

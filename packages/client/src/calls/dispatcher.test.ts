@@ -1,7 +1,7 @@
 /** Batching and retries against scripted servers, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ClientOptions } from '../base/options.js';
@@ -317,7 +317,7 @@ for (const session of [true, false]) {
   test(`whatever is lost, a write that succeeded happened once, and one reported as not done never (session ${session})`, async () => {
     const script = fc.array(fc.nat(fates.length), { minLength: 5, maxLength: 60 });
     await fc.assert(
-      fc.asyncProperty(script, async (steps) => {
+      fc.property(script, async (steps) => {
         const { cluster, client } = await start({ session, timeoutMs: 400, attemptTimeoutMs: 60 });
         const { clock, store } = cluster;
         let step = 0;

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { startServer } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Deferred } from '../base/deferred.js';
 import type { ClientError } from '../base/errors.js';
 import type { ClientOptions } from '../base/options.js';
@@ -124,7 +124,7 @@ for (const maxBatchOperations of [1, 3, 256]) {
     const fates = fc.array(fc.constantFrom('ok', 'ok', 'ok', 'late', 'late', 'lost', 'unanswered'), { maxLength: 8 });
     const bursts = fc.array(fc.array(steps, { maxLength: 12, size: 'max' }), { minLength: 1, maxLength: 4 });
     let run = 0;
-    const property = fc.asyncProperty(bursts, fates, async (program, givenFates) => {
+    const property = fc.property(bursts, fates, async (program, givenFates) => {
       const [view, left] = [kv.prefix(`run${(run += 1)}/`), [...givenFates]];
       let unanswered = 0;
       tap.onRequest = async () => {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type KeySpan, spanOf } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
 
 const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 5, size: 'max' });
 const nameOf = ({ bytes, isPrefix }: KeySpan): string => `${Buffer.from(bytes)}${isPrefix ? '*' : ''}`;
 
-test('the table has each key and prefix once, until it is closed, and finds those that overlap a prefix', () => {
+test('the table has each key and prefix once, until it is closed, and finds those that overlap a prefix', async () => {
   const changes = fc.array(fc.tuple(text, fc.boolean(), fc.nat(3)), { maxLength: 600, size: 'max' });
   const property = fc.property(changes, text, (all, prefix) => {
     const [table, model] = [new OpenKeys(), new Map<string, OpenKey>()];
@@ -30,7 +30,7 @@ test('the table has each key and prefix once, until it is closed, and finds thos
     const hasKey = (name: string) => name === prefix || (name.endsWith('*') && prefix.startsWith(name.slice(0, -1)));
     assert.deepEqual(ofKey.map(nameOf).sort(), [...model.keys()].filter(hasKey).sort());
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a table that has shrunk still finds its keys', () => {
@@ -41,10 +41,10 @@ test('a table that has shrunk still finds its keys', () => {
   assert.equal(table.overlapping({ bytes: Buffer.from('key/'), isPrefix: true }).length, 100);
 });
 
-test('the span of a range has all its keys', () => {
+test('the span of a range has all its keys', async () => {
   const property = fc.property(text, text, text, (start, end, key) => {
     const { bytes } = spanOf({ start: Buffer.from(start), end: Buffer.from(end) });
     return key < start || (end !== '' && key >= end) || key.startsWith(Buffer.from(bytes).toString());
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });

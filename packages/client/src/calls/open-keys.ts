@@ -152,7 +152,7 @@ export class OpenKeys {
   #resize(count: number): void {
     const buckets = newBuckets(count);
     for (const first of this.#buckets) {
-      for (let key = first; key !== undefined; ) {
+      for (let key = first; key !== undefined;) {
         const { next, hash } = key;
         const at = hash & (buckets.length - 1);
         key.next = buckets[at];

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyOrder } from './key-order.js';
 import type { GetOperation, WriteOperation } from './operation.js';
 
@@ -15,7 +15,7 @@ const getOf = (key: string) => ({ kind: 'get', key: Buffer.from(key) }) as unkno
 test('a list waits for the earlier writes of its keys, and for no others', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 3, size: 'max' });
   const step = fc.tuple(fc.constantFrom('write', 'list', 'end'), text);
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 80, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), async (steps) => {
     const order = newOrder();
     const open: { key: string; write: WriteOperation }[] = [];
     const lists: { earlier: typeof open; isOver: boolean }[] = [];

@@ -75,7 +75,7 @@ export async function waitUnclaimed(depsOf: () => ListDeps, range: ClaimRange, s
   const ending = new AbortController();
   const stops = [aborts.listen(signal, () => ending.abort()), closer.onClose(() => ending.abort())];
   try {
-    for (let failures = 0, oddFailures = 0; !ending.signal.aborted && history === servers.history; ) {
+    for (let failures = 0, oddFailures = 0; !ending.signal.aborted && history === servers.history;) {
       const askedMs = deps.clock.nowMs();
       const answer = await ask(depsOf(), range, ending.signal);
       if (answer === 'found') return;

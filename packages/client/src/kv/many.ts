@@ -76,7 +76,7 @@ export async function getMany(
     }
   }
   const size = new StepSize();
-  for (let count = FIRST_READS; rows.length < wanted.length; ) {
+  for (let count = FIRST_READS; rows.length < wanted.length;) {
     const beganMs = slots.clock.nowMs();
     const pages = pagesOf(wanted.slice(rows.length, rows.length + count));
     const group = await Promise.all(pages.map((page) => readPage(client, page, options)));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findMismatch, isSame, removedFields, withDefaults } from './config-shape.js';
 
 test('missing fields take their default at any depth, and other fields are kept', () => {
@@ -72,9 +72,9 @@ test('values are the same if their content is, in any order of fields', () => {
   assert.equal(isSame(new AbortController(), new AbortController()), false);
 });
 
-test('every default fits itself, and completing a value twice changes nothing', () => {
+test('every default fits itself, and completing a value twice changes nothing', async () => {
   const json = fc.json().map((text): unknown => JSON.parse(text));
-  fc.assert(
+  await fc.assert(
     fc.property(json, json, (preset, value) => {
       assert.equal(findMismatch(preset, [preset]), undefined);
       assert.deepEqual(withDefaults(preset, preset), preset);
@@ -85,12 +85,12 @@ test('every default fits itself, and completing a value twice changes nothing', 
   );
 });
 
-test('with its removed fields, every value is read back as it was set', () => {
+test('with its removed fields, every value is read back as it was set', async () => {
   const name = fc.constantFrom('a', 'b', 'constructor', '__proto__');
   const nested = (depth: number): fc.Arbitrary<unknown> =>
     depth === 0 ? fc.constantFrom(1, true, null, []) : fc.dictionary(name, fc.oneof(nested(0), nested(depth - 1)));
   const json = nested(3).map((value): unknown => JSON.parse(JSON.stringify(value)));
-  fc.assert(
+  await fc.assert(
     fc.property(json, json, json, (preset, before, value) => {
       const removed = removedFields(value, preset, removedFields(before, preset));
       assert.deepEqual(withDefaults(value, preset, removed), value);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SessionWindow } from './session-window.js';
 
 test('a number is used once, and acknowledged only when it and all before it have ended', () => {
@@ -16,8 +16,8 @@ test('a number is used once, and acknowledged only when it and all before it hav
   assert.deepEqual([window.firstUnacknowledged, window.isFull], [6, false]);
 });
 
-test('for any order of writes and ends, the window agrees with a plain set of numbers', () => {
-  fc.assert(
+test('for any order of writes and ends, the window agrees with a plain set of numbers', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 9 }), fc.array(fc.option(fc.nat(20), { nil: undefined })), (size, steps) => {
       const window = new SessionWindow(size);
       const open = new Set<number>();

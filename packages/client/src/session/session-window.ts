@@ -48,7 +48,7 @@ export class SessionWindow {
    */
   release(sequence: number): void {
     this.#released[sequence % this.#size] = 1;
-    for (let at = this.#first % this.#size; this.#first < this.#next && this.#released[at] === 1; ) {
+    for (let at = this.#first % this.#size; this.#first < this.#next && this.#released[at] === 1;) {
       this.#released[at] = 0;
       this.#first += 1;
       at = this.#first % this.#size;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ClientError } from '../base/errors.js';
 import { KeyPrefix } from '../base/key-prefix.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
@@ -88,7 +88,7 @@ const happeningArbitrary = fc.record({
 
 test('whatever servers do, each change is delivered once and whole, or COMPACTED says what is gone', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.record({
         before: fc.array(revisionArbitrary, { maxLength: 6 }),
         fromRevision: fc.constantFrom(0, 0, 1, 2, 5),

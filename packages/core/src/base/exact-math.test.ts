@@ -8,11 +8,11 @@ function isClose(found: number, expected: number): boolean {
   return Math.abs(found - expected) <= 1e-13 * Math.max(1, Math.abs(expected));
 }
 
-test('ln and exp are accurate', () => {
+test('ln and exp are accurate', async () => {
   const positive = fc.double({ min: 1e-12, max: 1e12, noNaN: true });
-  fc.assert(fc.property(positive, (x) => isClose(ln(x), Math.log(x))));
+  await fc.assert(fc.property(positive, (x) => isClose(ln(x), Math.log(x))));
   const small = fc.double({ min: -30, max: 30, noNaN: true });
-  fc.assert(fc.property(small, (x) => isClose(exp(x), Math.exp(x))));
+  await fc.assert(fc.property(small, (x) => isClose(exp(x), Math.exp(x))));
   assert.equal(ln(1), 0);
   assert.equal(exp(0), 1);
   for (const wrong of [0, -1, Number.NaN, Number.POSITIVE_INFINITY]) assert.throws(() => ln(wrong), RangeError);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Timers } from './timers.js';
 
 function takeAll<Task>(timers: Timers<Task>, nowMs: number): Task[] {
@@ -9,9 +9,9 @@ function takeAll<Task>(timers: Timers<Task>, nowMs: number): Task[] {
   return tasks;
 }
 
-test('tasks come when they are due, in order of time and then of creation, without cancelled ones', () => {
+test('tasks come when they are due, in order of time and then of creation, without cancelled ones', async () => {
   const entry = fc.record({ dueMs: fc.nat(20), isCancelled: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry), fc.nat(20), (entries, nowMs) => {
       const timers = new Timers<number>();
       const made = entries.map(({ dueMs }, task) => timers.add(dueMs, task));

@@ -79,11 +79,11 @@ export class Timers<Task> {
   }
 
   #rise(from: number): void {
-    for (let at = from; at > 0 && this.#swapIfEarlier(at, (at - 1) >> 1); ) at = (at - 1) >> 1;
+    for (let at = from; at > 0 && this.#swapIfEarlier(at, (at - 1) >> 1);) at = (at - 1) >> 1;
   }
 
   #sink(from: number): void {
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const left = 2 * at + 1;
       const child = isEarlier(this.#heap[left + 1], this.#heap[left]) ? left + 1 : left;
       if (!this.#swapIfEarlier(child, at)) return;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeUtf8, encodeUtf8 } from './utf8.js';
 
-test('text comes back as it was, also with a byte order mark', () => {
-  fc.assert(
+test('text comes back as it was, also with a byte order mark', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       for (const each of [text, `\ufeff${text}`]) assert.equal(decodeUtf8(encodeUtf8(each)), each);
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeDelete, encodeGrantLease, encodePut, encodeSetFeatureLevel } from './command.js';
 import { buildBatch } from './entry-codec.js';
 import type { Outcome } from './outcome.js';
@@ -40,7 +40,7 @@ function holdsForRow({ target, result, operand }: Compare, row: Row | undefined)
   return { equal: sign === 0, notEqual: sign !== 0, less: sign < 0, greater: sign > 0 }[result];
 }
 
-test('comparisons over overlapping ranges have the results that each has alone', () => {
+test('comparisons over overlapping ranges have the results that each has alone', async () => {
   const key = fc.stringMatching(/^[a-d]{1,2}$/).map(bytes);
   const value = fc.constantFrom('', 'x', 'xx', 'y').map(bytes);
   const lease = fc.constantFrom(0n, 5n, 6n);
@@ -77,7 +77,7 @@ test('comparisons over overlapping ranges have the results that each has alone',
     const expected = { kind: 'transaction', revision: machine.currentRevision, succeeded: true, results };
     assert.deepEqual(apply(machine, [encodeTransaction(each(compares))]).last, expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test('a transaction looks at each existing key of its ranges once, and at no deleted one', () => {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Deadlines } from './deadlines.js';
 
-test('the due rows are the first ones, by deadline and then by age', () => {
+test('the due rows are the first ones, by deadline and then by age', async () => {
   const small = fc.integer({ min: 1, max: 8 });
   const rows = fc.array(fc.record({ timeMs: small, main: small, isRemoved: fc.boolean() }), {
     maxLength: 200,
     size: 'max',
   });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.nat(9), fc.nat(100), (given, nowMs, rowsMax) => {
       const deadlines = new Deadlines();
       const all = given.map((row, sub) => ({ ...row, sub, slot: deadlines.set(0, row.timeMs, row.main, sub) }));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareBytes } from '../base/bytes.js';
 import { encodeDelete, encodeGrantLease, encodePut, encodeSetFeatureLevel } from './command.js';
 import { buildBatch } from './entry-codec.js';
@@ -21,7 +21,7 @@ function machineWith(others: number, commands: readonly Uint8Array[]): StateMach
   return machine;
 }
 
-test('the index shows an expired key in small ranges exactly if the search for all expired keys finds one there', () => {
+test('the index shows an expired key in small ranges exactly if the search for all expired keys finds one there', async () => {
   const key = fc.nat(8);
   const lifetime = fc.constantFrom({}, { ttlMs: 1000 }, { ttlMs: 2000 }, { lease: 1n }, { lease: 2n ** 63n });
   const command = fc.oneof(
@@ -32,7 +32,7 @@ test('the index shows an expired key in small ranges exactly if the search for a
   const time = fc.constantFrom(999, 1000, 1999, 2000);
   const times = fc.record({ shardMs: time, keyMs: time });
   const grants = [encodeGrantLease(1n, 1000), encodeGrantLease(2n ** 63n, 2000)];
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(command, { minLength: 8 }),
       fc.array(range, { maxLength: 3 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BytePool } from '../base/byte-pool.js';
 import {
   COMMAND_CLOSE_SESSION,
@@ -87,7 +87,7 @@ test('keys and batches of the maximum size are accepted, larger ones refused', (
   assert.throws(() => buildBatch(header, [large, small]));
 });
 
-test('decoders of batches, commands and meta rows throw typed errors for any bytes', () => {
+test('decoders of batches, commands and meta rows throw typed errors for any bytes', async () => {
   const valid = buildBatch(header, [
     encodePut(bytes('key'), bytes('value'), { lease: 5n }),
     encodeDelete(bytes('a'), { rangeEnd: bytes('b') }),
@@ -124,7 +124,7 @@ test('decoders of batches, commands and meta rows throw typed errors for any byt
       assert.ok(error instanceof DecodeError, String(error));
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(input, (data) => {
       failsTyped(() => walk(data));
       failsTyped(() => checkCommand(data));

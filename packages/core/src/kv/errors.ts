@@ -5,13 +5,7 @@
 
 /** Stable codes, part of the public error table. */
 export type KvErrorCode =
-  | 'COMPACTED'
-  | 'FUTURE_REVISION'
-  | 'CORRUPT'
-  | 'BAD_ENTRY'
-  | 'BAD_COMMAND'
-  | 'BAD_META'
-  | 'FEATURE_LEVEL';
+  'COMPACTED' | 'FUTURE_REVISION' | 'CORRUPT' | 'BAD_ENTRY' | 'BAD_COMMAND' | 'BAD_META' | 'FEATURE_LEVEL';
 
 /** Base of all errors of core/kv. */
 export class KvError extends Error {

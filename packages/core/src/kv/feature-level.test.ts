@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodePut, encodeSetFeatureLevel } from './command.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
 import { DecodeError, FeatureLevelError } from './errors.js';
@@ -73,7 +73,7 @@ test('levels out of range are refused, and no node forwards such a command', () 
  */
 type Turn = 'on' | 'flush' | 'restart' | 'copy';
 
-test('replicas agree on the level at each index, with any flushes, restarts and snapshots', () => {
+test('replicas agree on the level at each index, with any flushes, restarts and snapshots', async () => {
   const levelsMax = 6;
   const entries = fc.array(fc.oneof(fc.constant(0), fc.integer({ min: 2, max: levelsMax })), {
     minLength: 1,
@@ -82,7 +82,7 @@ test('replicas agree on the level at each index, with any flushes, restarts and 
   const turns = fc.array(fc.tuple(fc.nat(2), fc.constantFrom<Turn>('on', 'flush', 'restart', 'copy')), {
     maxLength: 60,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(entries, turns, (levels, steps) => {
       const log = levels.map((level) => (level === 0 ? entryOf(put) : entryOf(put, encodeSetFeatureLevel(level), put)));
       const expected = levels.map((_, at) => Math.max(1, ...levels.slice(0, at + 1)));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareBytes } from '../base/bytes.js';
 import { IndexBuilder } from './index-builder.js';
 import { IndexItems } from './index-items.js';
@@ -29,9 +29,9 @@ interface Written {
   readonly recordBytes: number;
 }
 
-function recordsOf(seed: number, count: number, shapes: readonly number[]): Written[] {
+async function recordsOf(seed: number, count: number, shapes: readonly number[]): Promise<Written[]> {
   const live = new Map<string, KeyValueReader>();
-  return fc.sample(fc.noBias(fc.nat(2 ** 30)), { seed, numRuns: count }).map((n, at) => {
+  return (await fc.sample(fc.noBias(fc.nat(2 ** 30)), { seed, numRuns: count })).map((n, at) => {
     const key = keyShapes[shapes[n % shapes.length] ?? 0]?.(n >>> 8) ?? '';
     const kind = (n >>> 4) % 5;
     const before = live.get(key);
@@ -143,38 +143,39 @@ function check(
   assert.deepEqual(built.answers(changedAfter), incremental.answers(changedAfter));
 }
 
-test('an index that was built in bulk answers like one that got each record by itself, also after more changes', () => {
-  fc.assert(
+test('an index that was built in bulk answers like one that got each record by itself, also after more changes', async () => {
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.noBias(fc.nat(1200)),
       fc.uniqueArray(fc.nat(keyShapes.length - 1), { minLength: 1 }),
       fc.constantFrom(100, 20_000, 1 << 28, 1 << 28),
       fc.constantFrom(1, 1e9),
-      (seed, count, shapes, bytesMax, costMax) => check(recordsOf(seed, count + 200, shapes), count, bytesMax, costMax),
+      async (seed, count, shapes, bytesMax, costMax) =>
+        check(await recordsOf(seed, count + 200, shapes), count, bytesMax, costMax),
     ),
     { numRuns: 12 },
   );
 });
 
-test('the same holds if a saved index replaces the first records', () => {
-  fc.assert(
+test('the same holds if a saved index replaces the first records', async () => {
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.noBias(fc.nat(600)),
       fc.constantFrom(0, 1, 100, 600),
       fc.uniqueArray(fc.nat(keyShapes.length - 1), { minLength: 1 }),
       fc.constantFrom(5000, 1 << 28, 1 << 28),
-      (seed, saved, newer, shapes, bytesMax) =>
-        check(recordsOf(seed, saved + newer + 100, shapes), saved + newer, bytesMax, 1, saved),
+      async (seed, saved, newer, shapes, bytesMax) =>
+        check(await recordsOf(seed, saved + newer + 100, shapes), saved + newer, bytesMax, 1, saved),
     ),
     { seed: 1, numRuns: 30 },
   );
   // More than one step of the merge lies between two saved keys.
-  check(recordsOf(1, 12_000, [6]), 12_000, 1 << 28, 1, 4);
+  check(await recordsOf(1, 12_000, [6]), 12_000, 1 << 28, 1, 4);
 });
 
-test('the same holds for no records, and for more than one step of the sort takes', () => {
+test('the same holds for no records, and for more than one step of the sort takes', async () => {
   check([], 0, 1 << 28, 1);
-  check(recordsOf(1, 9000, [1, 2, 3, 6, 7, 8]), 9000, 1 << 28, 1);
+  check(await recordsOf(1, 9000, [1, 2, 3, 6, 7, 8]), 9000, 1 << 28, 1);
 });

@@ -65,7 +65,7 @@ export class IndexBuilder {
   /** Moves the part, or else the records, into the index, for about `costMax` (`key-sort.ts`). False when done. */
   slice(costMax: number): boolean {
     this.#work ??= this.#storeRecords();
-    for (let cost = 0; cost < costMax; ) {
+    for (let cost = 0; cost < costMax;) {
       const step = this.#work.next();
       if (step.done === true) {
         this.#work = undefined;

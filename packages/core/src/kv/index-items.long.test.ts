@@ -1,7 +1,7 @@
 /** A rebuild from a saved index gives the same state as one from the records alone. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as command from './command.js';
 import { buildBatch } from './entry-codec.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
@@ -68,7 +68,7 @@ function rebuilt(
   return rebuild.finish();
 }
 
-test('writes, deletes and compactions before, during and after a save change nothing of that', () => {
+test('writes, deletes and compactions before, during and after a save change nothing of that', async () => {
   const numbers = (maxLength: number) => fc.array(fc.noBias(fc.nat(2 ** 30)), { maxLength, size: 'max' });
   const history = fc.tuple(numbers(200), numbers(40), numbers(80), fc.constantFrom(1, 1500, 1 << 20), fc.boolean());
   const property = fc.property(history, ([before, during, after, partBytes, isBuilderSmall]) => {
@@ -86,7 +86,7 @@ test('writes, deletes and compactions before, during and after a save change not
     const revision = machine.currentRevision;
     const parts: Uint8Array[] = [];
     const waiting = [...during];
-    for (let start: Uint8Array | undefined = NOTHING; start !== undefined; ) {
+    for (let start: Uint8Array | undefined = NOTHING; start !== undefined;) {
       waiting.splice(0, 4).forEach(run);
       const part = machine.indexPart(start, revision, partBytes);
       parts.push(part.items);
@@ -96,7 +96,7 @@ test('writes, deletes and compactions before, during and after a save change not
     const fromSaved = rebuilt(store, revision, parts, isBuilderSmall ? 2000 : 1 << 20);
     assert.deepEqual(observed(fromSaved), observed(store.open()));
   });
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
 test('a set of revisions has exactly what was added, also with many records in one revision', () => {

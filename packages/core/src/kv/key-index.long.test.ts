@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareBytes } from '../base/bytes.js';
 import { KeyIndex, KeyState, type Scan } from './key-index.js';
 
@@ -85,8 +85,8 @@ function assertEqualToModel(index: KeyIndex, model: Model): void {
   assert.equal(at, keys.length);
 }
 
-test('the key index equals a sorted map under puts, tombstones and removals', () => {
-  fc.assert(
+test('the key index equals a sorted map under puts, tombstones and removals', async () => {
+  await fc.assert(
     fc.property(
       fc.array(operationArbitrary, { maxLength: 900, size: 'max' }),
       keyArbitrary,
@@ -105,7 +105,7 @@ test('the key index equals a sorted map under puts, tombstones and removals', ()
   );
 });
 
-test('a scan stops at the same keys as a filter of the sorted map, in both directions', () => {
+test('a scan stops at the same keys as a filter of the sorted map, in both directions', async () => {
   const scanArbitrary = fc.record({
     changedAfter: fc.nat(2 ** 31).map((salt) => salt * 2 ** 20),
     withLive: fc.boolean(),
@@ -133,7 +133,7 @@ test('a scan stops at the same keys as a filter of the sorted map, in both direc
       }
     },
   );
-  fc.assert(property, { numRuns: 30, seed: 28 });
+  await fc.assert(property, { numRuns: 30, seed: 28 });
 });
 
 test('pages and long keys are freed: memory does not grow when the index is filled and emptied repeatedly', () => {

@@ -339,7 +339,7 @@ export class KeyIndex {
   /** Moves to the scan's first key from a slot of the path's page on. False when there is none. */
   #skip(fromLevel: number, fromSlot: number, { changedAfter, withLive, reverse }: Scan): boolean {
     const step = reverse ? -1 : 1;
-    for (let level = fromLevel, slot = fromSlot; ; ) {
+    for (let level = fromLevel, slot = fromSlot; ;) {
       const page = this.#page(level);
       const words = this.#pages.words(page);
       const end = reverse ? -1 : this.#pages.count(page);

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   encodeAdvanceKeyTime,
   encodeDelete,
@@ -297,8 +297,8 @@ function rowsOf(machine: StateMachine, revision = machine.currentRevision, subEn
   return rows;
 }
 
-test('random transactions, counters, leases and expiring keys equal a simple model after flushes and crashes, with equal hashes on all replicas', () => {
-  fc.assert(
+test('random transactions, counters, leases and expiring keys equal a simple model after flushes and crashes, with equal hashes on all replicas', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
       const bench = new Bench();
       for (const next of steps) {

@@ -276,5 +276,4 @@ export type Outcome =
 
 /** `more`: call `applyMore` until the entry is done. Until then nothing of the current command is visible. */
 export type ApplyResult =
-  | { readonly status: 'done'; readonly outcomes: readonly Outcome[] }
-  | { readonly status: 'more' };
+  { readonly status: 'done'; readonly outcomes: readonly Outcome[] } | { readonly status: 'more' };

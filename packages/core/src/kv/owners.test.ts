@@ -1,7 +1,7 @@
 /** Callers in commands, and owners in rows. What a caller may do is tested in the server's `lease-rights.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   encodeGrantLease,
   encodeJoinSession,
@@ -117,7 +117,7 @@ test('a changed or cut row of an owned session is refused, or is the only encodi
   }
 });
 
-test('a revocation happens exactly if its ranges have all keys of the lease', () => {
+test('a revocation happens exactly if its ranges have all keys of the lease', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 12 }), { maxLength: 6 });
   const property = fc.property(numbers, numbers, (keys, bounds) => {
     bounds.sort((a, b) => a - b);
@@ -134,7 +134,7 @@ test('a revocation happens exactly if its ranges have all keys of the lease', ()
       isCovered ? ['leaseRevoked', 0] : ['denied', keys.length],
     );
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
 test('a changed or cut revocation is refused, or can be applied', () => {

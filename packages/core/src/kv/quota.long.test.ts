@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as command from './command.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
 import { KEY_MEMORY_LEVEL } from './feature-level.js';
@@ -148,7 +148,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
 );
 const anyEntry = fc.record({ steps: fc.array(anyStep, { minLength: 1, maxLength: 4 }), restarts: fc.boolean() });
 
-test('a replica that runs and one that restarts refuse and evict exactly as the model does', () => {
+test('a replica that runs and one that restarts refuse and evict exactly as the model does', async () => {
   const seen = { refused: 0, evicted: 0 };
   const property = fc.property(anyQuota, fc.array(anyEntry, { maxLength: 25, size: 'max' }), (quota, entries) => {
     const model = new Model();
@@ -181,7 +181,7 @@ test('a replica that runs and one that restarts refuse and evict exactly as the 
     }
     seen.evicted += running.cacheCounts.evictions;
   });
-  fc.assert(property, { seed: 1, numRuns: 330 });
+  await fc.assert(property, { seed: 1, numRuns: 330 });
   assert.ok(seen.refused > 300 && seen.evicted > 300, JSON.stringify(seen));
 });
 

@@ -1,7 +1,7 @@
 /** Lists and counts over many keys, most of them deleted. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeCompact, encodeDelete, encodePut, encodeSetFeatureLevel } from './command.js';
 import { BATCH_COMMANDS_MAX, buildBatch } from './entry-codec.js';
 import { DamagedValueError } from './errors.js';
@@ -47,7 +47,7 @@ const round = fc.record({
   reads: fc.array(fc.tuple(place, fc.option(place), fc.oneof(fc.nat(2), fc.nat(900))), { minLength: 3, maxLength: 3 }),
 });
 
-test('lists in both directions and counts equal a simple model at every revision, also after compactions and restarts', () => {
+test('lists in both directions and counts equal a simple model at every revision, also after compactions and restarts', async () => {
   const property = fc.property(fc.array(round, { minLength: 6, maxLength: 10 }), (rounds) => {
     const store = new MemoryStore();
     const model = new Model();
@@ -80,7 +80,7 @@ test('lists in both directions and counts equal a simple model at every revision
       }
     }
   });
-  fc.assert(property, { numRuns: 25, seed: 28 });
+  await fc.assert(property, { numRuns: 25, seed: 28 });
 });
 
 /** 100 keys in their order, all in the store. Each is written, but for those that `command` gives another command. */
@@ -122,7 +122,7 @@ test('that scan finds a damaged value', () => {
   assert.throws(values, DamagedValueError);
 });
 
-test('a shallow count equals a filtered list at every revision, in slices of any size', () => {
+test('a shallow count equals a filtered list at every revision, in slices of any size', async () => {
   const part = fc.constantFrom('/', '.', '0', 'a', 'k'.repeat(300));
   const key = fc.array(part, { maxLength: 4 }).map((parts) => `job/${parts.join('')}`);
   const changes = fc.array(fc.tuple(key, fc.nat(2)), { maxLength: 120, size: 'max' });
@@ -134,7 +134,7 @@ test('a shallow count equals a filtered list at every revision, in slices of any
     apply(machine, [encodePut(bytes('job'), bytes('')), encodePut(bytes('job0'), bytes('')), ...commands]);
     for (let revision = machine.currentRevision; revision >= 1; revision -= 7) {
       let count = 0;
-      for (let start: Uint8Array | undefined = jobs.start; start !== undefined; ) {
+      for (let start: Uint8Array | undefined = jobs.start; start !== undefined;) {
         const slice = machine.countShallow({ ...jobs, start }, jobs.start.length, revision, costMax);
         count += slice.count;
         start = slice.nextKey;
@@ -143,7 +143,7 @@ test('a shallow count equals a filtered list at every revision, in slices of any
       assert.equal(count, names.filter((name) => !name.includes('/')).length);
     }
   });
-  fc.assert(property, { numRuns: 25, seed: 28 });
+  await fc.assert(property, { numRuns: 25, seed: 28 });
 });
 
 test('a slice of a shallow count has fewer keys if they are long', () => {

@@ -139,7 +139,7 @@ export class Reader {
       return false;
     };
     let goesOn = load(index.seek(reverse ? range.end : range.start, scan));
-    for (let inOrder = 0; goesOn; ) {
+    for (let inOrder = 0; goesOn;) {
       const { main, sub } = index.state;
       const record = keysOnly ? undefined : this.#recordAt(revision, subEnd);
       goesOn = add(keysOnly ? this.#keyRow(revision, subEnd) : record && read(record));
@@ -201,7 +201,7 @@ export class Reader {
     let looked = 0;
     let isFlat = true;
     let nextKey: Uint8Array | undefined;
-    for (let isThere = index.seek(start, scan); isThere && index.isBelow(end); ) {
+    for (let isThere = index.seek(start, scan); isThere && index.isBelow(end);) {
       if (this.#cost(looked, recordReads) >= costMax) {
         nextKey = index.copyKey();
         break;

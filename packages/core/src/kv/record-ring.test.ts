@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RecordRing } from './record-ring.js';
 
 const MIB = 1 << 20;
@@ -73,14 +73,14 @@ test('a record larger than an arena gets its own, which is freed with it', () =>
   assert.ok(ring.bytesReserved <= 4 * MIB);
 });
 
-test('ring lookups and scans equal a plain list', () => {
+test('ring lookups and scans equal a plain list', async () => {
   const step = fc.record({
     gap: fc.integer({ min: 1, max: 3 }),
     subs: fc.integer({ min: 1, max: 4 }),
     length: fc.nat(200_000),
     flush: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 60, size: 'max' }), (steps) => {
       const ring = new RecordRing(2 * MIB);
       const all: [number, number, number][] = [];
@@ -117,7 +117,7 @@ test('ring lookups and scans equal a plain list', () => {
   );
 });
 
-test('a lower limit drops flushed records, down to none, and leaves unflushed ones and earlier views as they are', () => {
+test('a lower limit drops flushed records, down to none, and leaves unflushed ones and earlier views as they are', async () => {
   const step = fc.tuple(fc.integer({ min: 1, max: 400_000 }), fc.boolean(), fc.constantFrom(0, 300_000, 2 * MIB));
   const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const ring = new RecordRing(16 * MIB);
@@ -133,5 +133,5 @@ test('a lower limit drops flushed records, down to none, and leaves unflushed on
         assert.equal(ring.get(main, 0)?.at(-1), main);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyValueReader, KeyValueSource, keyValueBytes, writeKeyValue } from './key-value.js';
 import {
   isRecordHeader,
@@ -65,17 +65,19 @@ const fieldsArbitrary: fc.Arbitrary<Fields> = fc.record({
   lease: fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }),
 });
 
-test('a KeyValue has the canonical mvccpb encoding', () => {
+test('a KeyValue has the canonical mvccpb encoding', async () => {
   const put = encode({ key: 'foo', createRevision: 2, modRevision: 300, version: 3, value: 'bar', lease: 1n });
   assert.equal(Buffer.from(put).toString('hex'), '0a03666f6f100218ac0220032a036261723001');
   const tombstone = encode({ key: 'foo', createRevision: 0, modRevision: 4, version: 0, value: '', lease: 0n });
   assert.equal(Buffer.from(tombstone).toString('hex'), '0a03666f6f1804');
-  fc.assert(fc.property(fieldsArbitrary, (fields) => assert.deepEqual([...encode(fields)], encodePlainly(fields))));
+  await fc.assert(
+    fc.property(fieldsArbitrary, (fields) => assert.deepEqual([...encode(fields)], encodePlainly(fields))),
+  );
 });
 
-test('the KeyValue reader accepts every canonical encoding and nothing else', () => {
+test('the KeyValue reader accepts every canonical encoding and nothing else', async () => {
   const reader = new KeyValueReader();
-  fc.assert(
+  await fc.assert(
     fc.property(fieldsArbitrary, (fields) => {
       const bytes = encode(fields);
       assert.equal(reader.read(bytes, 0, bytes.length), true);
@@ -91,7 +93,7 @@ test('the KeyValue reader accepts every canonical encoding and nothing else', ()
     }),
   );
   const anyBytes = fc.oneof(fc.uint8Array({ maxLength: 40 }), damaged(fieldsArbitrary.map(encode)));
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes, (bytes) => {
       if (!reader.read(bytes, 0, bytes.length)) return;
       const again = new KeyValueSource();
@@ -155,10 +157,10 @@ test('a record header is encoded as documented', () => {
   }
 });
 
-test('store keys sort like revisions', () => {
+test('store keys sort like revisions', async () => {
   assert.equal(Buffer.from(encodeRevisionKey(2 ** 40 + 3, 258)).toString('hex'), '000001000000000300000102');
   const revision = fc.tuple(fc.maxSafeNat(), fc.nat(0xffff_ffff));
-  fc.assert(
+  await fc.assert(
     fc.property(revision, revision, (a, b) => {
       const [first, second] = [encodeRevisionKey(...a), encodeRevisionKey(...b)];
       assert.deepEqual([revisionKeyMain(first), revisionKeySub(first)], a);

@@ -1,7 +1,7 @@
 /** Sessions against a model. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeCloseSession, encodeDelete, encodeExpireSessions, encodePut, type SessionStamp } from './command.js';
 import type { Outcome } from './outcome.js';
 import { EMPTY_STORE } from './ports.js';
@@ -35,8 +35,8 @@ const stepArbitrary = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const) }) },
 );
 
-test('random sessions equal a simple model after flushes and restarts, with equal hashes on another replica', () => {
-  fc.assert(
+test('random sessions equal a simple model after flushes and restarts, with equal hashes on another replica', async () => {
+  await fc.assert(
     fc.property(fc.array(stepArbitrary, { maxLength: 120, size: 'max' }), (steps) => {
       const bench = new Bench();
       const ids: number[] = [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CommandCaller } from './owners.js';
 import { reserveOf, Shares } from './shares.js';
 
@@ -24,7 +24,7 @@ test('one user gets the whole limit, and each further one leaves some of the res
   assert.deepEqual([shares.total, shares.largest()], [916, { owner: 2, count: 454 }]);
 });
 
-test('whatever users take, each stays within the limit, the last one goes to a new user, and root has room', () => {
+test('whatever users take, each stays within the limit, the last one goes to a new user, and root has room', async () => {
   const steps = fc.array(fc.tuple(fc.integer({ min: 1, max: 6 }), fc.nat(300)), { maxLength: 30 });
   const property = fc.property(fc.integer({ min: 1, max: 300 }), steps, (limit, all) => {
     const shares = new Shares(limit);
@@ -37,5 +37,5 @@ test('whatever users take, each stays within the limit, the last one goes to a n
     assert.ok(shares.largest().count <= limit && shares.total <= limit + reserveOf(limit));
     assert.ok(take(shares, root) > 0 && shares.total <= limit + 2 * reserveOf(limit));
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeCompact, encodeCompare, encodeDelete, encodePut } from './command.js';
 import { buildBatch } from './entry-codec.js';
 import type { StateMachine } from './state-machine.js';
@@ -49,7 +49,7 @@ class TestReplica {
   }
 }
 
-test('after compaction the content hash does not depend on when and in which slices it ran', () => {
+test('after compaction the content hash does not depend on when and in which slices it ran', async () => {
   const key = fc.constantFrom('a', 'b', 'c', 'd');
   const command = fc.oneof(
     { weight: 4, arbitrary: key.map((name) => ({ kind: 'put' as const, name })) },
@@ -59,7 +59,7 @@ test('after compaction the content hash does not depend on when and in which sli
   );
   const pace = fc.record({ slices: fc.nat(3), isFlushed: fc.boolean(), isRestarted: fc.boolean() });
   const step = fc.record({ command, one: pace, other: pace });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const one = new TestReplica();
       const other = new TestReplica();

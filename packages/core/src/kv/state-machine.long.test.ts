@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeCompact, encodeDelete, encodePut } from './command.js';
 import { buildBatch } from './entry-codec.js';
 import { CompactedError, FutureRevisionError } from './errors.js';
@@ -228,8 +228,8 @@ function finishCompaction(machine: StateMachine): void {
   assert.equal(machine.isCompacting, false);
 }
 
-test('random histories equal a simple model; a rebuild from any flush plus replay gives equal hashes', () => {
-  fc.assert(
+test('random histories equal a simple model; a rebuild from any flush plus replay gives equal hashes', async () => {
+  await fc.assert(
     fc.property(fc.array(stepArbitrary, { maxLength: 150, size: 'max' }), (steps) => {
       const bench = new Bench();
       for (const step of steps) bench.run(step);

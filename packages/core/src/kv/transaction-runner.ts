@@ -38,11 +38,7 @@ import {
 type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'branch'; readonly succeeded: boolean };
 
 type Result =
-  | TransactionOutcome
-  | TransactionRefusedOutcome
-  | LeaseNotFoundOutcome
-  | StepRefusedOutcome
-  | OverQuotaOutcome;
+  TransactionOutcome | TransactionRefusedOutcome | LeaseNotFoundOutcome | StepRefusedOutcome | OverQuotaOutcome;
 
 /** A delete of a range may pause, a delete of one key doesn't. */
 type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };

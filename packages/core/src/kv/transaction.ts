@@ -33,12 +33,7 @@ export interface Transaction {
  * written twice.
  */
 export type Operation =
-  | GetOperation
-  | PutOperation
-  | DeleteOperation
-  | IncrementOperation
-  | ClaimOperation
-  | NestedTransaction;
+  GetOperation | PutOperation | DeleteOperation | IncrementOperation | ClaimOperation | NestedTransaction;
 
 /** Marks where a read happens. The values are read afterwards, as of that point (`TransactionOutcome`). */
 export interface GetOperation {
@@ -320,7 +315,7 @@ function canBothRun(one: Write, other: Write): boolean {
 /** How many items of a sorted list are below `value`. */
 export function countBelow<T>(sorted: readonly T[], value: T, order: (item: T, value: T) => number): number {
   let low = 0;
-  for (let high = sorted.length; low < high; ) {
+  for (let high = sorted.length; low < high;) {
     const middle = (low + high) >>> 1;
     const item = sorted[middle];
     if (item !== undefined && order(item, value) < 0) low = middle + 1;

@@ -20,8 +20,7 @@ export interface ConfChangeProblem {
 
 /** The membership after a change, starting from what this replica has applied, or why the change is refused. */
 export type ConfChangePreview =
-  | { readonly problem: ConfChangeProblem }
-  | { readonly problem: null; readonly confState: ConfState };
+  { readonly problem: ConfChangeProblem } | { readonly problem: null; readonly confState: ConfState };
 
 /** Why `change` may not enter the log now; null if it may. */
 export function confChangeProblem(state: RaftState, change: ConfChange): ConfChangeProblem | null {

@@ -29,10 +29,7 @@ export type PeerMessageType =
  * Messages between a replica and its own host. They are never sent to other nodes, and refused if they come from one.
  */
 export type StorageMessageType =
-  | 'MsgStorageAppend'
-  | 'MsgStorageAppendResp'
-  | 'MsgStorageApply'
-  | 'MsgStorageApplyResp';
+  'MsgStorageAppend' | 'MsgStorageAppendResp' | 'MsgStorageApply' | 'MsgStorageApplyResp';
 
 export type MessageType = PeerMessageType | StorageMessageType;
 

@@ -41,7 +41,7 @@ class Group {
   }
 
   #settle(cuts: ReadonlySet<string>): void {
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       isBusy = false;
       for (const [at, node] of this.nodes.entries()) {
         if (!node.hasReady) continue;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BroadcastQueue, PART_BYTES } from './broadcast-queue.js';
 
 const ALL = 255;
@@ -60,9 +60,9 @@ test('of 1,025 messages the one that was sent most often is dropped', () => {
   assert.ok(queue.has('last'));
 });
 
-test('each message is sent exactly as often as the limit says, and no packet is too large', () => {
+test('each message is sent exactly as often as the limit says, and no packet is too large', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 62, max: 200 }), fc.integer({ min: 1, max: 9 }), (lengths, room, limit) => {
       const queue = new BroadcastQueue();
       for (const [at, length] of lengths.entries()) queue.add(`${at}`, message(at, length));

@@ -50,7 +50,7 @@ export class BroadcastQueue {
   take(roomBytes: number, partsMax: number, transmitLimit: number): Uint8Array[] {
     const taken: Broadcast[] = [];
     let room = roomBytes;
-    for (let at = 0; at < this.#waiting.length && taken.length < partsMax; ) {
+    for (let at = 0; at < this.#waiting.length && taken.length < partsMax;) {
       const broadcast = this.#waiting[at];
       if (broadcast === undefined || broadcast.bytes.length + PART_BYTES > room) {
         at += 1;

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PacketMessage } from './message.js';
 import { timingPresets } from './options.js';
 import { ack, addressOf, alive, EngineHarness } from './testing/engine-harness.js';
@@ -92,9 +92,9 @@ const message: fc.Arbitrary<PacketMessage> = fc.oneof(
   fc.uint8Array({ maxLength: 2_000 }).map((payload): PacketMessage => ({ type: 'user', payload })),
 );
 
-test('for any input, packets stay within their size, a node never declares itself dead, and its incarnation only rises', () => {
+test('for any input, packets stay within their size, a node never declares itself dead, and its incarnation only rises', async () => {
   const step = fc.record({ messages: fc.array(message, { maxLength: 6 }), ms: fc.integer({ min: 0, max: 3_000 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), fc.integer({ min: 1_000, max: 1_400 }), (steps, packetBytesMax) => {
       const engine = new EngineHarness({ packetBytesMax, incarnation: 4 });
       let incarnation = 4;
@@ -112,9 +112,9 @@ test('for any input, packets stay within their size, a node never declares itsel
   );
 });
 
-test('for any input, the incarnation of a member never falls while its address is the same', () => {
+test('for any input, the incarnation of a member never falls while its address is the same', async () => {
   const atHome = message.map((one) => (one.type === 'alive' ? { ...one, address: addressOf(one.node) } : one));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(atHome, { maxLength: 60 }), (messages) => {
       const engine = new EngineHarness();
       const seen = new Map<string, number>();

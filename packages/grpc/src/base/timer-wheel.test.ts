@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ManualClock } from './testing/manual-clock.js';
 import { FIRED_PER_TURN, TimerWheel, WheelTimer } from './timer-wheel.js';
 
-test('timers fire in the requested millisecond, with any starts and cancellations in between', () => {
+test('timers fire in the requested millisecond, with any starts and cancellations in between', async () => {
   const step = fc.record({
     timer: fc.nat(9),
     delayMs: fc.oneof(fc.nat(40), fc.nat(2_000), fc.nat(100_000_000)),
     isCancelled: fc.boolean(),
     waitMs: fc.oneof(fc.nat(5), fc.nat(5_000), fc.nat(40_000_000)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const clock = new ManualClock();
       const wheel = new TimerWheel(clock);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MessageReader, wholeMessage } from './message-reader.js';
 import { frameMessage, messagePrefix } from './message-writer.js';
 import { GrpcError, Status } from './status.js';
@@ -12,13 +12,13 @@ interface Seen {
   readonly isCompressed: boolean;
 }
 
-test('messages in any pieces are complete; those within one chunk are views', () => {
+test('messages in any pieces are complete; those within one chunk are views', async () => {
   const payloads = fc.oneof(
     fc.uint8Array({ maxLength: 30 }),
     fc.integer({ min: 0, max: MESSAGE_BYTES_MAX }).map((length) => new Uint8Array(length).fill(length)),
   );
   const message = fc.tuple(payloads, fc.boolean()).map(([payload, isCompressed]) => ({ payload, isCompressed }));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(message, { maxLength: 6 }),
       fc.array(fc.integer({ min: 1, max: 9_000 }), { maxLength: 20 }),
@@ -63,8 +63,8 @@ test('a message of the maximum size is accepted, one more byte is RESOURCE_EXHAU
   assert.throws(() => reader().push(Uint8Array.of(2, 0, 0, 0, 0), () => assert.fail()), { code: Status.INTERNAL });
 });
 
-test('random bytes never crash the reader, and a large announced length allocates little', () => {
-  fc.assert(
+test('random bytes never crash the reader, and a large announced length allocates little', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), (chunks) => {
       const reader = new MessageReader({ messageBytesMax: 1_000 });
       try {

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Metadata } from './metadata.js';
 import { Status } from './status.js';
 
-test('text and bytes are unchanged after encoding them as headers', () => {
+test('text and bytes are unchanged after encoding them as headers', async () => {
   const textName = fc.stringMatching(/^x-[a-z0-9_.]{1,9}$/).filter((name) => name !== 'x-bin');
   const field = fc.oneof(
     fc.tuple(textName, fc.stringMatching(/^([!-~]([ -~]{0,9}[!-~])?)?$/)),
     fc.tuple(fc.stringMatching(/^x-[a-z]{1,5}-bin$/), fc.uint8Array({ maxLength: 20 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(field), (fields) => {
       const metadata = new Metadata();
       for (const [name, value] of fields) metadata.append(name, value);

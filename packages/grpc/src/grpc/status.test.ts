@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { GrpcError, parseStatusCode, Status, statusName, statusOfHttp, statusOfHttp2Error } from './status.js';
 import { decodeStatusMessage, encodeStatusMessage, STATUS_MESSAGE_BYTES_MAX } from './status-message.js';
 
@@ -29,21 +29,21 @@ test('HTTP and HTTP/2 errors are converted as specified', () => {
   assert.deepEqual(http2, [13, 13, 13, 13, 13, 13, 14, 1, 13, 13, 8, 7, 2]);
 });
 
-test('a status message is percent-encoded UTF-8', () => {
+test('a status message is percent-encoded UTF-8', async () => {
   assert.equal(encodeStatusMessage('plain text'), 'plain text');
   assert.equal(encodeStatusMessage('100 %'), '100 %25');
   assert.equal(encodeStatusMessage('ünï\r\n'), '%C3%BCn%C3%AF%0D%0A');
   assert.equal(encodeStatusMessage(' edges '), '%20edges%20');
   assert.equal(decodeStatusMessage('%c3%bc %zz %4'), 'ü %zz %4');
   assert.equal(decodeStatusMessage('%ff'), '\ufffd');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const header = encodeStatusMessage(text);
       assert.match(header, /^([!-~]([ -~]*[!-~])?)?$/);
       assert.equal(decodeStatusMessage(header), Buffer.from(text).toString());
     }),
   );
-  fc.assert(fc.property(fc.string({ unit: 'binary-ascii' }), (header) => void decodeStatusMessage(header)));
+  await fc.assert(fc.property(fc.string({ unit: 'binary-ascii' }), (header) => void decodeStatusMessage(header)));
 });
 
 test('a status message above the limit is cut after a complete character', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeTimeout, parseTimeout } from './timeout.js';
 
 test('a timeout has at most eight digits and a unit', () => {
@@ -28,13 +28,13 @@ test('a timeout has at most eight digits and a unit', () => {
   }
 });
 
-test('an encoded timeout is never shorter than the remaining time, and not much longer', () => {
+test('an encoded timeout is never shorter than the remaining time, and not much longer', async () => {
   assert.equal(encodeTimeout(5_000), '5000m');
   assert.equal(encodeTimeout(0.25), '250u');
   assert.equal(encodeTimeout(0), '1n');
   assert.equal(encodeTimeout(-3), '1n');
   assert.equal(encodeTimeout(Number.POSITIVE_INFINITY), '99999999H');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double({ min: 0.001, max: 1e14, noNaN: true }), (ms) => {
       const parsed = parseTimeout(encodeTimeout(ms)) ?? 0;
       assert.ok(parsed >= ms * (1 - 1e-12), `${ms} became ${parsed}`);

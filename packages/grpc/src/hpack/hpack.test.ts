@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteSink } from '../base/byte-sink.js';
 import type { HeaderList } from '../base/header-list.js';
 import { HpackDecoder } from './hpack-decoder.js';
@@ -42,12 +42,12 @@ const values = fc.oneof(
 );
 const lists = fc.array(fc.tuple(names, values), { maxLength: 12 }).map((fields) => fields.flat());
 
-test('random lists are decoded correctly with random table sizes', () => {
+test('random lists are decoded correctly with random table sizes', async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ list: lists, times: fc.integer({ min: 1, max: 4 }) }) },
     { weight: 1, arbitrary: fc.record({ sizes: fc.array(fc.integer({ min: 0, max: 8_192 }), { maxLength: 3 }) }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 0, max: 8_192 }), (steps, own) => {
       const encoder = new HpackEncoder({ tableBytesMax: own });
       const decoder = new HpackDecoder({ tableBytesMax: 4_096, headerListBytesMax: 1 << 20 });
@@ -189,9 +189,9 @@ test('a truncated or changed block never crashes the decoder, and its output sta
   }
 });
 
-test('random octets never crash the decoder, and a small block that repeats a large entry stays below the limit', () => {
+test('random octets never crash the decoder, and a small block that repeats a large entry stays below the limit', async () => {
   const options = { tableBytesMax: 4_096, headerListBytesMax: 2_000, stringBytesMax: 500 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 5 }), (blocks) => tryBlocks(options, blocks)),
     { numRuns: 3_000 },
   );

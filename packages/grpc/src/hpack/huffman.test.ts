@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { codeBits, codes, END_OF_STRING } from './huffman-code.js';
 import { decodedBytesMax, huffmanDecode } from './huffman-decode.js';
 import { huffmanBytes, huffmanEncode } from './huffman-encode.js';
@@ -38,8 +38,8 @@ test('every octet can be encoded and decoded at every bit position', () => {
   }
 });
 
-test('random strings can be encoded and decoded', () => {
-  fc.assert(
+test('random strings can be encoded and decoded', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (octets) => {
       const text = Buffer.from(octets).toString('latin1');
       assert.equal(decode(encode(text)), text);
@@ -47,8 +47,8 @@ test('random strings can be encoded and decoded', () => {
   );
 });
 
-test('a decoded string encodes to the same octets again, so its padding was checked exactly', () => {
-  fc.assert(
+test('a decoded string encodes to the same octets again, so its padding was checked exactly', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 12 }), (octets) => {
       const text = decode(octets);
       if (text !== undefined) assert.deepEqual(encode(text), octets);

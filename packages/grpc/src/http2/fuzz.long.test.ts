@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createRuntime } from '../base/runtime.js';
 import { ManualClock } from '../base/testing/manual-clock.js';
 import { createMemoryPair } from '../base/testing/memory-connection.js';
@@ -15,8 +15,8 @@ function assertTyped(handler: EchoHandler): void {
   if (handler.error !== undefined) assert.ok(handler.error instanceof Http2Error, String(handler.error));
 }
 
-test('random bytes give a typed error or wait for more, and never an exception', () => {
-  fc.assert(
+test('random bytes give a typed error or wait for more, and never an exception', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 12 }), fc.boolean(), (parts, begins) => {
       const clock = new ManualClock();
       const handler = new EchoHandler();
@@ -30,7 +30,7 @@ test('random bytes give a typed error or wait for more, and never an exception',
   );
 });
 
-test('random frames give a typed error or a response', () => {
+test('random frames give a typed error or a response', async () => {
   const anyFrame = fc
     .record({
       type: fc.oneof(fc.nat(10), fc.nat(255)),
@@ -43,7 +43,7 @@ test('random frames give a typed error or a response', () => {
     })
     .map(({ type, flags, streamId, payload }) => frame(type, flags, streamId, payload));
   for (const role of ['server', 'client'] as const) {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 30 }), (frames) => {
         const clock = new ManualClock();
         const handler = role === 'server' ? new EchoHandler() : new ClientHandler();
@@ -104,12 +104,12 @@ test('valid frames with any byte changed or missing give a typed error or a resp
   }
 });
 
-test('data arrives completely with any chunks, windows, sizes and high-water marks', () => {
+test('data arrives completely with any chunks, windows, sizes and high-water marks', async () => {
   const call = fc.record({
     parts: fc.array(fc.nat(40_000), { maxLength: 5 }),
     endsWith: fc.constantFrom('data', 'trailers', 'last'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(call, { minLength: 1, maxLength: 6 }),
       fc.constantFrom(1, 7, 9, 100, 5000, 70_000),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { GrpcError, Status } from '../grpc/status.js';
 import {
   HealthService,
@@ -84,8 +84,8 @@ test('the messages are encoded as in health.proto', () => {
   }
 });
 
-test('random bytes are a message or INTERNAL', () => {
-  fc.assert(
+test('random bytes are a message or INTERNAL', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       try {
         for (const field of readFields(bytes)) assert.ok(field.number > 0);

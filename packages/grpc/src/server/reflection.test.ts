@@ -1,7 +1,7 @@
 /** Reflection with protobufjs, which reads the descriptors and the responses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { GrpcError, Status } from '../grpc/status.js';
@@ -163,9 +163,9 @@ test("the server's own descriptors equal reflection.proto and health.proto", () 
   assert.ok(info?.requestStream === true && info.responseStream === true);
 });
 
-test('random requests are answered or INTERNAL', () => {
+test('random requests are answered or INTERNAL', async () => {
   const method = methodOf('v1', chain());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
         method.request.decode(bytes);

@@ -70,7 +70,7 @@ test("a stream of etcd's watches ends with UNAVAILABLE", async (t) => {
   let answers = 0;
   const { promise: areOpen, resolve } = withResolvers();
   stream.on('data', (chunk: Buffer) => {
-    for (unread = Buffer.concat([unread, chunk]); unread.length >= 5 && unread.length >= 5 + unread.readUInt32BE(1); ) {
+    for (unread = Buffer.concat([unread, chunk]); unread.length >= 5 && unread.length >= 5 + unread.readUInt32BE(1);) {
       assert.ok(!unread.includes('too many'));
       unread = unread.subarray(5 + unread.readUInt32BE(1));
       answers += 1;

@@ -74,7 +74,7 @@ test('the keys of a lease are listed in pages, until the lease ends', async (t) 
     [1_000, [1_000, 1_000, 516, 16, 8]],
   ] as const) {
     const pages: string[][] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const last = pages.at(-1)?.at(-1);
       const from = Buffer.from(last === undefined ? '' : `${last}\0`);
       const page = response.decode(await call(node, path, request.encode({ lease, keys: true, limit, start: from })));

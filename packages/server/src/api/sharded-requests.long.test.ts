@@ -39,7 +39,7 @@ test('over HTTP, a list goes on by its last line, and its header starts a watch 
   await putAll('abcde');
   const pagesOf = async (query: string): Promise<string[]> => {
     const pages: string[] = [];
-    for (let more: string | undefined = ''; more !== undefined; ) {
+    for (let more: string | undefined = ''; more !== undefined;) {
       const page = await ask('GET', `/kv/?keys&limit=2${query}${more && `&cursor=${more}`}`);
       pages.push([...page.matchAll(/"key":"(.)"/g)].map(([, key]) => key).join(''));
       more = /"cursor":"(.*)"/.exec(page)?.[1];

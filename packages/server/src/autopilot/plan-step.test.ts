@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EMPTY_REGISTRY, type NodeRow } from '../registry/registry.js';
 import type { MemberView } from './member-views.js';
 import { type PlanEvent, planEvents, PlanWorld } from './testing/plan-world.js';

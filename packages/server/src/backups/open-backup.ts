@@ -235,7 +235,7 @@ class RunningBackup {
   async #fillSpool(source: Source): Promise<'split' | undefined> {
     const { env, spooler } = this.#deps;
     const { clock, log } = env;
-    for (let reads = 0; !this.#isClosed; ) {
+    for (let reads = 0; !this.#isClosed;) {
       try {
         const { chunks, bytesEstimate } = await this.#open(source);
         if (this.#isClosed) return;

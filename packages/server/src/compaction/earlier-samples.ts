@@ -32,7 +32,7 @@ export function* earlierSamples(machine: StateMachine, first: Sample): Generator
     now.liveBytes += liveBytes;
     now.supersededBytes += supersededBytes;
   };
-  for (let from: Revision = { main: 0, sub: 0 }; from.main < until.main; ) {
+  for (let from: Revision = { main: 0, sub: 0 }; from.main < until.main;) {
     // Also if a compaction has overtaken the reading.
     if (from.main <= machine.compactRevision) {
       samples = [];

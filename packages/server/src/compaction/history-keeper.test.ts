@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { encodeCompact, encodeDelete, encodePut, encodeSetQuota } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { MemoryStore } from '@kvorum/core/kv/testing/memory-store.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import type { HistoryLimits } from '../registry/settings.js';
@@ -197,9 +197,9 @@ test('a history that cannot be read is reported, and not deleted for its size', 
   assert.deepEqual([rig.isDamaged, rig.proposals], [true, 0]);
 });
 
-test('the sizes that are read from a store are those that the shard had, also beside a compaction', () => {
+test('the sizes that are read from a store are those that the shard had, also beside a compaction', async () => {
   const write = fc.tuple(fc.nat(5), fc.constantFrom(-1, -1, 0, 77, 5_001, 400_001));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(write, { maxLength: 40, size: 'max' }), fc.nat(10), fc.nat(30), (writes, before, beside) => {
       const rig = new Rig();
       const mark = () => {

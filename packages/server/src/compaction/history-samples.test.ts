@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HistorySamples } from './history-samples.js';
 
 test('samples never return a revision from later, nor one that is much too old, and need little memory', () =>

@@ -34,7 +34,7 @@ function append(port: MessagePort, words: Int32Array, position: number): WorkerM
   let operation = 'write';
   try {
     const memory = findMemory(port, words[WORD.memory] ?? 0);
-    for (let written = 0; written < length; ) {
+    for (let written = 0; written < length;) {
       const count = writeSync(fd, memory, offset + written, length - written, position + written);
       if (count === 0) throw new Error('nothing was written');
       written += count;

@@ -46,7 +46,7 @@ export function prepareStoreFiles(directory: string): void {
 
 /** Extends a file with zeros, to reserve its disk space. When the disk gets full, the last write is a short one. */
 function extend(file: number, from: number, to: number): void {
-  for (let at = from; at < to; ) at += writeSync(file, new Uint8Array(to - at), 0, to - at, at);
+  for (let at = from; at < to;) at += writeSync(file, new Uint8Array(to - at), 0, to - at, at);
 }
 
 function attempt<T>(operation: string, path: string, run: () => T): T {

@@ -93,7 +93,7 @@ export class RealBucket implements Bucket {
     const { etag, 'content-length': length = 0 } = first.headers;
     async function* chunks(): AsyncGenerator<Uint8Array> {
       let at = 0;
-      for (let answer: IncomingMessage = first; ; ) {
+      for (let answer: IncomingMessage = first; ;) {
         const from = at;
         try {
           for await (const chunk of requests.chunksOf(answer)) {
@@ -172,7 +172,7 @@ async function* partsOf(chunks: AsyncIterable<Uint8Array>, bytesExpected: () => 
   };
   for await (const chunk of chunks) {
     buffer ??= Buffer.alloc(Math.max(PART_BYTES_MIN, Math.ceil(bytesExpected() / PARTS_MAX)));
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (filled === buffer.length) yield take(buffer);
       const piece = chunk.subarray(at, at + buffer.length - filled);
       buffer.set(piece, filled);

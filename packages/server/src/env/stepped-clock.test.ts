@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DeferredWork, SteppedClock } from './stepped-clock.js';
 
-test('due timers run by time, then in the order in which they were set; cancelled ones never', () => {
+test('due timers run by time, then in the order in which they were set; cancelled ones never', async () => {
   const timers = fc.array(fc.record({ delayMs: fc.integer({ min: 1, max: 9 }), isCancelled: fc.boolean() }));
   const property = fc.property(timers, fc.nat(9), (all, byMs) => {
     const clock = new SteppedClock(new DeferredWork());
@@ -16,7 +16,7 @@ test('due timers run by time, then in the order in which they were set; cancelle
     const due = kept.filter(({ delayMs }) => delayMs <= byMs).map((timer) => all.indexOf(timer));
     assert.deepEqual([ran, clock.nextInMs], [due, (kept[due.length]?.delayMs ?? Infinity) - byMs]);
   });
-  fc.assert(property, { seed: 28 });
+  await fc.assert(property, { seed: 28 });
 });
 
 test('an interval runs once after a long step, and can cancel itself', () => {

@@ -24,7 +24,7 @@ function connect(source?: Source) {
     isPaused: false,
     setPaused: (isPaused: boolean) => void (link.isPaused = isPaused),
     write(frame: Uint8Array): boolean {
-      for (const reader = new ByteReader(frame, FRAME_HEADER_BYTES); reader.left > 0; ) {
+      for (const reader = new ByteReader(frame, FRAME_HEADER_BYTES); reader.left > 0;) {
         const answer = readMessage(reader);
         link.answers.push('error' in answer ? `${answer.kind}: ${answer.error.message}` : answer.kind);
       }

@@ -19,7 +19,7 @@ function askingFrames(t: TestContext): string[] {
   const onFrame = Reflect.get(MessageLink.prototype, 'onFrame');
   t.mock.method(MessageLink.prototype, 'onFrame', function (this: unknown, type: number, frame: Uint8Array) {
     const kinds = new Set<string>();
-    for (const reader = new ByteReader(frame); reader.left > 0; ) kinds.add(readMessage(reader).kind);
+    for (const reader = new ByteReader(frame); reader.left > 0;) kinds.add(readMessage(reader).kind);
     if (!kinds.has('result')) frames.push([...kinds].join());
     onFrame.call(this, type, frame);
   });

@@ -54,7 +54,7 @@ export class MessageLink<Queued> implements FrameLinkHandler {
 
   onFrame(type: number, body: Uint8Array): void {
     if (type !== FrameType.forwarded) throw new UnknownKindError(`frame type ${type} among forwarded requests`);
-    for (const reader = new ByteReader(body); reader.left > 0; ) this.#owner.onMessage(readMessage(reader));
+    for (const reader = new ByteReader(body); reader.left > 0;) this.#owner.onMessage(readMessage(reader));
   }
 
   onDrain(): void {

@@ -57,7 +57,7 @@ test('transactions, leases and sessions stay within their slot or shard', async 
 
 async function leaseIds(kv: Kv.KvService, limit: number): Promise<bigint[]> {
   const ids: bigint[] = [];
-  for (let cursor: number | undefined = 0; cursor !== undefined; ) {
+  for (let cursor: number | undefined = 0; cursor !== undefined;) {
     const before = ids.length;
     for await (const page of await kv.listLeases({ cursor, limit })) {
       ids.push(...page.leases.map(({ id }) => id));

@@ -171,7 +171,7 @@ class Model {
   /** Now and then it breaks off within a batch, and resumes on another node. */
   async follow(mirror: Map<string, number>, first: string | undefined): Promise<void> {
     this.unseen = 0;
-    for (let cursor = first; !this.#isStopped; ) {
+    for (let cursor = first; !this.#isStopped;) {
       this.#watch = await this.#kv().watch({ cursor });
       if (this.#isStopped) this.#watch.close();
       for await (const { events, cursor: after, cursorAfter } of this.#watch.batches) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GOSSIP_META_BYTES_MAX } from '@kvorum/core/swim/message.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeGossipMeta, encodeGossipMeta, type GossipMeta } from './gossip-meta.js';
 
 const sample: GossipMeta = {
@@ -70,8 +70,8 @@ const metas: fc.Arbitrary<GossipMeta> = fc.record(
   },
 );
 
-test('any metadata fits, and is read back except for fields left out', () => {
-  fc.assert(
+test('any metadata fits, and is read back except for fields left out', async () => {
+  await fc.assert(
     fc.property(metas, (meta) => {
       const bytes = encodeGossipMeta(meta);
       assert.ok(bytes.length <= GOSSIP_META_BYTES_MAX);
@@ -85,13 +85,13 @@ test('any metadata fits, and is read back except for fields left out', () => {
   );
 });
 
-test('random, changed and cut bytes are metadata or none, and never an exception', () => {
+test('random, changed and cut bytes are metadata or none, and never an exception', async () => {
   const bytes = encodeGossipMeta(sample);
   for (let at = 0; at < bytes.length; at += 1) {
     decodeGossipMeta(bytes.subarray(0, at));
     for (const value of [0, 1, 0x7f, 0xff]) decodeGossipMeta(bytes.with(at, value));
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 600 }), (random) => {
       decodeGossipMeta(random);
       decodeGossipMeta(Uint8Array.of(...bytes.subarray(0, 3), ...random));

@@ -33,9 +33,10 @@ test('health, readiness, status and log name the node that a new cluster waits f
     await assert.rejects(node.ready(100), names);
     await waitFor(() => named(lines), `its log, ${what}`);
   };
+  const silent = await silentPort(t);
   await Promise.all([
     check('nobody listens', at(closed), 'connection refused'),
-    check('packets are dropped', at(await silentPort(t)), 'no answer'),
+    check('packets are dropped', at(silent), 'no answer'),
     check('a node of another cluster', at(foreign), 'cluster'),
   ]);
 });

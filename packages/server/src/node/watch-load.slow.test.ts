@@ -42,7 +42,7 @@ test('while responses of 1 MiB fill its connection, a watch gets each write in l
     await watch.until(`put k=${write}@${revision}`);
     delays.push(cpuMs() - startCpu);
     wallDelays.push(performance.now() - startMs);
-    for (const seen = answers; answers === seen; ) await turn();
+    for (const seen = answers; answers === seen;) await turn();
   }
   isOver = true;
   await Promise.all(load);

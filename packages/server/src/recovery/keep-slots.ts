@@ -13,7 +13,7 @@ const SLICE_BYTES = 1024 * 1024;
 /** Deletes the keys and leases of other slots from a store that nothing else uses. Resolves with its new meta row. */
 export async function keepSlots(store: RevisionStore, meta: ShardMeta, [first, end]: Slots): Promise<ShardMeta> {
   const hash = new ContentHash(meta.contentHash);
-  for (let next = { main: 0, sub: 0 }; ; ) {
+  for (let next = { main: 0, sub: 0 }; ;) {
     const deletes: Uint8Array[] = [];
     let bytes = 0;
     store.scan(next.main, next.sub, (main, sub, row) => {

@@ -129,7 +129,7 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, given: number | un
   let bumpedRevision = 0;
   const nowMs = env.clock.wallMs();
   try {
-    for (let end = 0; end < slotCount; ) {
+    for (let end = 0; end < slotCount;) {
       const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
       const { slots } = part;
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;

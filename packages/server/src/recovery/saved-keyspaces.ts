@@ -102,7 +102,7 @@ function withBatch(batch: FlushBatch, stored: StoreSnapshot): StoreSnapshot {
   const changes = [...byKey.values()].sort(order);
   const firstFrom = (main: number, sub: number): number => {
     let low = 0;
-    for (let high = changes.length; low < high; ) {
+    for (let high = changes.length; low < high;) {
       const middle = (low + high) >>> 1;
       const change = changes[middle];
       if (change !== undefined && order(change, { main, sub }) < 0) low = middle + 1;

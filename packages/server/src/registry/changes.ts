@@ -11,8 +11,7 @@ import type { RowWrite } from './registry-shard.js';
 import { BadRowError, parseCluster, parseNode, type RawRow } from './row-codec.js';
 
 export type Step<T> =
-  | { readonly kind: 'done'; readonly value: T }
-  | { readonly kind: 'put'; readonly write: RowWrite | Uint8Array };
+  { readonly kind: 'done'; readonly value: T } | { readonly kind: 'put'; readonly write: RowWrite | Uint8Array };
 
 /** What can change in a node's row. `pin: undefined` removes the pin. */
 export type NodeChange = Partial<

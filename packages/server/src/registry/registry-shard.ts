@@ -109,7 +109,7 @@ export function keysChangedSince(machine: StateMachine, revision: number): reado
   if (revision < machine.compactRevision) return undefined;
   const keys = new Set<string>();
   const until = { main: machine.currentRevision + 1, sub: 0 };
-  for (let from = { main: revision + 1, sub: 0 }; from.main < until.main; ) {
+  for (let from = { main: revision + 1, sub: 0 }; from.main < until.main;) {
     from = machine.history({ from, until }, ({ key }) => {
       keys.add(text.decode(key));
       return true;
@@ -125,7 +125,7 @@ function isOfRights(key: string): boolean {
 /** @throws CorruptError */
 export function rowsIn(machine: StateMachine, range: KeyRange): StoredRow[] {
   const found: StoredRow[] = [];
-  for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
+  for (let start: Uint8Array | undefined = range.start; start !== undefined;) {
     const slice = machine.range({ start, end: range.end });
     found.push(...slice.rows.map(copyOf));
     start = slice.nextKey;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodePut } from '@kvorum/core/kv/command.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Log } from '../env/env.js';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
@@ -202,7 +202,7 @@ async function ask<T>(stores: readonly RegistryStore[], start: number, request: 
 
 test('whoever admits nodes, however often and in whatever order, each data directory has one id, and each id one data directory', () =>
   fc.assert(
-    fc.asyncProperty(fc.nat(), fc.integer({ min: 0, max: 80 }), async (seed, troublePercent) => {
+    fc.property(fc.nat(), fc.integer({ min: 0, max: 80 }), async (seed, troublePercent) => {
       const { random, shard, stores } = await rig(seed, 3);
       shard.troublePercent = troublePercent;
       /** Every answer and every row ever seen. */

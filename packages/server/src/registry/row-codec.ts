@@ -29,8 +29,7 @@ export type RawRow = Readonly<Record<string, unknown>>;
 
 /** The content of a node's row. */
 export type ParsedNode =
-  | { readonly kind: 'node'; readonly row: NodeRow }
-  | { readonly kind: 'removed'; readonly row: RemovedRow };
+  { readonly kind: 'node'; readonly row: NodeRow } | { readonly kind: 'removed'; readonly row: RemovedRow };
 
 /** A required field is missing or invalid. */
 export class BadRowError extends Error {

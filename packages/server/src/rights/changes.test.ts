@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeRow } from '../registry/row-codec.js';
 import { decodeStoredRights, encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { type OwnChange, type RightsChange, writesOf } from './changes.js';
@@ -182,7 +182,7 @@ test('unreadable rows allow nothing, and do not open the cluster', () => {
   assert.deepEqual(bad, ['head', 'users/ann']);
 });
 
-test('after any changes, all rows and a backup give the rights that the single steps gave', () => {
+test('after any changes, all rows and a backup give the rights that the single steps gave', async () => {
   const one = fc.constantFrom;
   const [user, role] = [one('root', 'a', 'ab'), one('root', 'anonymous', 'a', 'ab')];
   const range = { role, keyspace: one('default'), start: one(bytes(''), bytes('a')), end: one(bytes('b'), undefined) };
@@ -210,7 +210,7 @@ test('after any changes, all rows and a backup give the rights that the single s
     const { rows, isEnabled } = decodeStoredRights(encodeStoredRights(stored));
     assert.deepEqual(built(encoded([...rows, headPut(isEnabled, bytes('key'))])), store.rights);
   };
-  fc.assert(fc.property(fc.array(change, { minLength: 40, maxLength: 80 }), holds), { seed: 1, numRuns: 25 });
+  await fc.assert(fc.property(fc.array(change, { minLength: 40, maxLength: 80 }), holds), { seed: 1, numRuns: 25 });
 });
 
 test('a backup keeps the end of a token', () => {

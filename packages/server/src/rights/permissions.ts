@@ -68,7 +68,7 @@ class KeySet {
   #lastFrom(key: Uint8Array): KeyRange | undefined {
     const starts = this.#starts;
     let low = 0;
-    for (let high = this.ranges.length, sharedLow = 0, sharedHigh = 0; low < high; ) {
+    for (let high = this.ranges.length, sharedLow = 0, sharedHigh = 0; low < high;) {
       const middle = (low + high) >>> 1;
       const offset = this.#offsets[middle] ?? 0;
       const length = (this.#offsets[middle + 1] ?? 0) - offset;

@@ -89,7 +89,7 @@ export class RightsWriter {
     const { clock, random, nodeId, timeoutMs } = this.#deps;
     const leftMs = (): number => Math.max(calledMs, this.#answeredMs) + timeoutMs - clock.nowMs();
     const receipt: RowPut = [`receipts/${nodeId}`, { id: randomId(random.float()) }];
-    for (let isUnsure = false; ; ) {
+    for (let isUnsure = false; ;) {
       const rights = await this.read(leftMs(), isUnsure);
       if (isUnsure && this.#has(receipt)) return true;
       const writes = plan(rights);

@@ -168,7 +168,7 @@ export class RangeReader {
 
   *#merge(left: Ranked[], right: Ranked[], compare: (a: Ranked, b: Ranked) => number, most: number): Sliced<Ranked[]> {
     const merged: Ranked[] = [];
-    for (let leftAt = 0, rightAt = 0; merged.length < most; ) {
+    for (let leftAt = 0, rightAt = 0; merged.length < most;) {
       const a = left[leftAt];
       const b = right[rightAt];
       const next = a !== undefined && (b === undefined || compare(a, b) <= 0) ? a : b;
@@ -192,7 +192,7 @@ export class RangeReader {
     { revision, subEnd }: ReadPoint,
     take: (rows: readonly Row[]) => number,
   ): Sliced<Uint8Array | undefined> {
-    for (let rest = range, wanted = first; ; ) {
+    for (let rest = range, wanted = first; ;) {
       if (this.#isSliceOver()) yield this.heldBytes;
       const rowsMax = Math.min(wanted, SLICE_ROWS_MAX);
       const { rows, nextKey, cost } = this.#machine.range(rest, { revision, subEnd, keysOnly, reverse, rowsMax });

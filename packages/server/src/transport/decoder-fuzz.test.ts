@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FRAME_HEADER_BYTES, FrameType } from './frame.js';
 import { PeerConnection } from './peer-connection.js';
 import { encodeSnapshotChunk, encodeSnapshotHeader, encodeSnapshotTrailer } from './snapshot-frames.js';
@@ -84,9 +84,9 @@ test('a batch with any byte changed, cut or added ends in records or a ProtocolE
   );
 });
 
-test('random bytes as a batch end in a ProtocolError', () => {
+test('random bytes as a batch end in a ProtocolError', async () => {
   const { connection } = makeEnd(2, 1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.integer({ min: 0, max: 7 }), (noise, kind) => {
       survives(() => connection.onFrame(FrameType.batch, noise));
       const record = Uint8Array.from([noise.length, 0, 0, 0, kind, ...noise]);

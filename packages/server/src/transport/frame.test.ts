@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeFrame, FRAME_HEADER_BYTES, FrameDecoder } from './frame.js';
 import { ProtocolError } from './wire.js';
 
@@ -33,8 +33,8 @@ test('a frame has a fixed layout', () => {
   assert.equal(Buffer.from(frame).toString('hex'), '04000000217667bc05010203');
 });
 
-test('frames are decoded as they were encoded, however the stream is split', () => {
-  fc.assert(
+test('frames are decoded as they were encoded, however the stream is split', async () => {
+  await fc.assert(
     fc.property(frames, fc.array(fc.integer({ min: 1, max: 50 })), (sent, cuts) => {
       const bytes = Buffer.concat(sent.map(({ type, body }) => encodeFrame(type, body)));
       const chunks: Uint8Array[] = [];

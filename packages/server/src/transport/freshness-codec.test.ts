@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type FreshnessMessage, freshnessBytes, readFreshness, writeFreshness } from './freshness-codec.js';
 import { ByteReader, ProtocolError } from './wire.js';
 
@@ -16,8 +16,8 @@ const messages: fc.Arbitrary<FreshnessMessage> = fc.oneof(
     .map(([term, roundMs, run, sentMs]): FreshnessMessage => ({ kind: 'answer', term, roundMs, run, sentMs })),
 );
 
-test('rounds, proofs and answers are decoded as they were written', () => {
-  fc.assert(
+test('rounds, proofs and answers are decoded as they were written', async () => {
+  await fc.assert(
     fc.property(u32, messages, (shard, message) => {
       const bytes = new Uint8Array(freshnessBytes(message));
       writeFreshness(bytes, 0, shard, message);

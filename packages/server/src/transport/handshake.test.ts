@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FrameType } from './frame.js';
 import { Handshake, type HandshakeOutput, type HandshakeRole } from './handshake.js';
 import {
@@ -199,7 +199,7 @@ test('a refusal of a later version is readable, without control characters', () 
   assert.equal(decodeRefusal(long).message, `a${'é'.repeat(1023)}`);
 });
 
-test('random and changed bytes never crash the decoders of the handshake', () => {
+test('random and changed bytes never crash the decoders of the handshake', async () => {
   const survives = (read: () => unknown) => {
     try {
       read();
@@ -216,7 +216,7 @@ test('random and changed bytes never crash the decoders of the handshake', () =>
       survives(() => decodeHello(bad));
     }
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
       survives(() => decodeHello(noise));
       survives(() => decodeWelcome(noise));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Entry } from '@kvorum/core/raft/entry.js';
 import { type Message, newMessage, PEER_MESSAGE_TYPES } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   HEARTBEAT_BYTES,
   isPlainHeartbeat,
@@ -109,16 +109,16 @@ test('a snapshot message has a fixed layout', () => {
   assert.equal(Buffer.from(encode(0, message)).toString('hex'), expected);
 });
 
-test('every message is decoded as it was encoded', () => {
-  fc.assert(
+test('every message is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(fc.nat(0xffff_ffff), messages, (shard, message) => {
       assert.deepEqual(decode(encode(shard, message)), { shard, message });
     }),
   );
 });
 
-test('the short form of a heartbeat has all of its fields', () => {
-  fc.assert(
+test('the short form of a heartbeat has all of its fields', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom('MsgHeartbeat' as const, 'MsgHeartbeatResp' as const), u53, u53, u53, (type, ...n) => {
       const message = newMessage(type, 2, 1);
       [message.term, message.commit, message.readToken] = n;
@@ -164,8 +164,8 @@ function survives(body: Uint8Array, read: (reader: ByteReader) => unknown): void
   }
 }
 
-test('messages with every byte changed or cut never crash the decoder', () => {
-  fc.assert(
+test('messages with every byte changed or cut never crash the decoder', async () => {
+  await fc.assert(
     fc.property(messages, fc.integer({ min: 1, max: 255 }), (message, change) => {
       const whole = encode(1, message);
       for (let at = 0; at < whole.length; at += 1) {
@@ -179,8 +179,8 @@ test('messages with every byte changed or cut never crash the decoder', () => {
   );
 });
 
-test('random bytes never crash a decoder of records', () => {
-  fc.assert(
+test('random bytes never crash a decoder of records', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       survives(noise, readMessage);
       survives(noise, readForward);
@@ -196,8 +196,8 @@ test('a count above what the bytes can contain is refused before anything is all
   assert.throws(() => decode(body), /more entries than bytes/);
 });
 
-test('forwarded requests and answers are decoded as they were encoded', () => {
-  fc.assert(
+test('forwarded requests and answers are decoded as they were encoded', async () => {
+  await fc.assert(
     fc.property(u53, fc.array(bytes, { maxLength: 5 }), (requestId, commands) => {
       const body = new Uint8Array(forwardBytes(commands));
       writeForward(body, 0, 9, requestId, commands);

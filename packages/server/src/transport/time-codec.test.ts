@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readTime, type TimeMessage, timeBytes, writeTime } from './time-codec.js';
 import { ByteReader, ProtocolError, UnknownKindError } from './wire.js';
 
@@ -23,8 +23,8 @@ test('each message has fixed bytes, and is read back from them', () => {
   }
 });
 
-test('any bytes give a message or a typed error', () => {
-  fc.assert(
+test('any bytes give a message or a typed error', async () => {
+  await fc.assert(
     fc.property(fc.nat(3), fc.uint8Array({ maxLength: 60, size: 'max' }), (kind, rest) => {
       try {
         readTime(new ByteReader(Uint8Array.of(kind, ...rest)));

@@ -75,7 +75,7 @@ export class LifeApi implements LifeClient {
   async #isHeld(name: string): Promise<LifeAnswer> {
     const { queue, processor } = this.#deps;
     // After a pause, the client must first notice the loss.
-    for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > TIMERS_LATE_MS; ) {
+    for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > TIMERS_LATE_MS;) {
       beganMs = queue.nowMs;
       await new Promise<void>((resolve) => processor.setTimer(1, resolve));
     }

@@ -107,7 +107,7 @@ export class KeyspaceLoad {
    */
   async #startReal(): Promise<void> {
     const { client, host } = this.#deps;
-    for (let isKnown = !this.#isNameReused; !isKnown && !this.#isReleased; ) {
+    for (let isKnown = !this.#isNameReused; !isKnown && !this.#isReleased;) {
       this.#isIntroducing = true;
       const request = { kind: 'put', key: 'first', value: `${this.#deps.cluster.queue.nowMs}` } as const;
       isKnown = (await askApi(client.keyspace(this.row.name), request)).kind === 'written';

@@ -185,7 +185,7 @@ export class ShardLoad {
   keepContent(state: StateMachine): void {
     const decoder = new TextDecoder();
     const keys = new Map<string, SeenKey>();
-    for (let start: Uint8Array | undefined = new Uint8Array(); start !== undefined; ) {
+    for (let start: Uint8Array | undefined = new Uint8Array(); start !== undefined;) {
       const { rows, nextKey } = state.range({ start, end: undefined });
       for (const { key: bytes, value, modRevision, createRevision, version } of rows) {
         const stored = decoder.decode(bytes);

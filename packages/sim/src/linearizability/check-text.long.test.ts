@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fileURLToPath } from 'node:url';
 import { checkText } from './check-text.js';
 import { HistoryError } from './history-error.js';
@@ -104,7 +104,7 @@ test('a file that was cut off in its last line gets no verdict, unless that line
   assert.throws(() => checkText(half), cut);
 });
 
-test('any text has a verdict, or is refused with a line number', () => {
+test('any text has a verdict, or is refused with a line number', async () => {
   const lines = [INVOKE, `{:process 0, :type :ok, :f :read, :value nil}`, 'INFO  jepsen.util - 0\t:ok\t:write\t12'];
   const damaged = fc.tuple(fc.constantFrom(...lines), fc.nat(60), fc.string({ maxLength: 4 }), fc.nat(5));
   const line = fc.oneof(
@@ -112,7 +112,7 @@ test('any text has a verdict, or is refused with a line number', () => {
     fc.constantFrom(...lines),
     fc.string(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 6 }), (some) => {
       try {
         assert.ok(['linearizable', 'not-linearizable', 'unknown'].includes(checkText(some.join('\n')).verdict));

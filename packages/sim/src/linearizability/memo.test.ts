@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LinearizedSet } from './linearized-set.js';
 import { Memo } from './memo.js';
 import type { Operation } from './model.js';
 
-test('the memo recognizes known keys, even if all hashes are equal', () => {
+test('the memo recognizes known keys, even if all hashes are equal', async () => {
   const keys = fc.array(fc.array(fc.integer({ min: -3, max: 3 }), { maxLength: 5 }), { maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(keys, fc.integer({ min: 1, max: 5 }), (list, hashes) => {
       const memo = new Memo();
       const seen = new Set<string>();
@@ -32,10 +32,10 @@ test('the memo grows beyond its first size', () => {
   assert.ok(memo.bytes >= 20_000 * 16);
 });
 
-test('keys are equal exactly if the sets and states are, and undoing restores the hash', () => {
+test('keys are equal exactly if the sets and states are, and undoing restores the hash', async () => {
   const steps = fc.array(fc.nat(99), { maxLength: 60 });
   const openness = fc.array(fc.boolean(), { minLength: 100, maxLength: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(openness, steps, steps, (isOpen, one, other) => {
       const operations = isOpen.map((open, call): Operation<string, string> => {
         return { process: 'p', input: '', output: undefined, call, return: open ? Infinity : call };

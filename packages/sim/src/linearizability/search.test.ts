@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkHistory, DEFAULT_BOUNDS } from './check.js';
 import { keyedModel } from './keyed-model.js';
 import { type KvInput, type KvOutput, kvModel } from './kv-model.js';
@@ -53,10 +53,10 @@ const registerAsked = fc.oneof(
   })),
 );
 
-test('small random histories of a register get the same verdict as from a search through all orders', () => {
+test('small random histories of a register get the same verdict as from a search through all orders', async () => {
   const model = registerModel('1');
   const seen = { true: 0, false: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(operationsOf<RegisterInput, RegisterOutput>(registerAsked), (operations) => {
       const expected = isLinearizable(model, operations);
       seen[`${expected}`] += 1;
@@ -78,9 +78,9 @@ const kvAsked = fc.oneof(
     .map(([kind, k, text, output]) => ({ input: { kind, key: k, value: text } as const, output })),
 );
 
-test('small random histories of two keys get the same verdict as a whole, by key, and from all orders', () => {
+test('small random histories of two keys get the same verdict as a whole, by key, and from all orders', async () => {
   const whole = keyedModel(kvModel, (input: KvInput) => input.key);
-  fc.assert(
+  await fc.assert(
     fc.property(operationsOf<KvInput, KvOutput>(kvAsked), (operations) => {
       const expected = isLinearizable(whole, operations) ? 'linearizable' : 'not-linearizable';
       assert.equal(checkHistory(whole, operations).verdict, expected);
@@ -133,8 +133,8 @@ function assertIsOrder(operations: readonly RegisterOperation[], order: readonly
 
 const seeds = fc.tuple(fc.nat(2), fc.nat(99), fc.nat(100), fc.nat(100));
 
-test('histories of executed operations are linearizable, and the returned order is valid', () => {
-  fc.assert(
+test('histories of executed operations are linearizable, and the returned order is valid', async () => {
+  await fc.assert(
     fc.property(fc.array(seeds, { minLength: 100, maxLength: 200 }), (list) => {
       const operations = executed(list).sort((a, b) => a.call - b.call);
       const { verdict, order } = searchOrder(registerModel('0'), operations, DEFAULT_BOUNDS);

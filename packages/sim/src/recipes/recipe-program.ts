@@ -230,7 +230,7 @@ export async function isStillHeld(
   workMs: number[],
 ): Promise<boolean> {
   // After a pause, late timers run first, and one of them may end the lease.
-  for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > 10; ) {
+  for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > 10;) {
     beganMs = queue.nowMs;
     await new Promise<void>((resolve) => host.processor.setTimer(1, resolve));
   }

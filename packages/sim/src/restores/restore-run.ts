@@ -81,7 +81,7 @@ export class RestoreRun {
     const violate: Violate = (checker, message) => this.#script.violate(checker, message);
     const ofMirror = { cluster: this.#cluster, counts: this.#counts, violate, historyNow: () => this.#history };
     const mirror = this.#knobs.mirrors > 0 ? new MirrorProgram({ ...ofMirror, prefix: WRITES_PREFIX }) : undefined;
-    for (let source: Backup | undefined; ; ) {
+    for (let source: Backup | undefined; ;) {
       const isLast = this.#history === this.#knobs.replacements;
       for (let count = 0; count < NEW_WRITERS; count += 1)
         this.#addProgram(count === 0).write(spread(random, 100, 8_000));

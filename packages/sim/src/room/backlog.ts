@@ -41,7 +41,7 @@ export class Backlog {
     const options = { concurrency: pick(random, [4, 16, 32]), signal: stop.signal, onError };
     filling.restartProgram();
     const working = filling.call('work', (kv) => this.#queue(kv).work((job) => this.#attempt(job), options));
-    for (let fewest = Number.POSITIVE_INFINITY; fewest > 0; ) {
+    for (let fewest = Number.POSITIVE_INFINITY; fewest > 0;) {
       const standstill = async (): Promise<string | undefined> => {
         const { value, problem } = await filling.call('count', (kv) => this.#queue(kv).counts());
         if (value === undefined) return problem;

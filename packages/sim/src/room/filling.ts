@@ -139,7 +139,7 @@ export class Filling {
 
   /** Makes steps until one is refused for lack of room. False if none of `stepsMax` is. */
   async untilRefused(stepsMax: number, step: () => Promise<readonly string[]>): Promise<boolean> {
-    for (let steps = 0; steps < stepsMax; ) {
+    for (let steps = 0; steps < stepsMax;) {
       const [codes] = await Promise.all([step(), this.sleep(STEP_MS)]);
       if (codes.includes('NO_SPACE')) return true;
       if (codes.includes('ok')) steps += 1;

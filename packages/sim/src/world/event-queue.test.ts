@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { EventQueue } from './event-queue.js';
 
-test('events run by time, then in the order of their creation, and never after they were cancelled', () => {
-  fc.assert(
+test('events run by time, then in the order of their creation, and never after they were cancelled', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.boolean()), { maxLength: 60 }), (plan) => {
       const queue = new EventQueue();
       const ran: number[] = [];

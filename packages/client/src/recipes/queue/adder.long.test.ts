@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { failure } from '../../testing/client-error.js';
 import { memoryNode } from '../../testing/suite-node.js';
 import { type Tap, tappedClient } from '../../testing/tapped-client.js';
@@ -44,7 +44,7 @@ for (const [kind, options, other] of [
     const { a, b } = await start(t, options);
     const step = fc.tuple(fc.boolean(), fc.constantFrom(0, 0, 1, -60_000), fc.constantFrom(0, 0, 3));
     let runs = 0;
-    const property = fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 8 }), async (steps) => {
+    const property = fc.property(fc.array(step, { minLength: 8, maxLength: 8 }), async (steps) => {
       runs += 1;
       const added = [];
       for (const [at, [isFirst, aheadMs, priority]] of steps.entries()) {

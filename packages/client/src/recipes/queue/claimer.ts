@@ -341,7 +341,7 @@ export class Claimer {
     const { prefix, lease } = hold.claim.shared;
     let doubt: unknown;
     let isUnmarked = false;
-    for (let error = firstError, change = whole; ; ) {
+    for (let error = firstError, change = whole; ;) {
       if (mayHaveHappened(error)) doubt ??= error;
       const code = error instanceof ClientError ? error.code : undefined;
       if (doubt !== undefined && code === 'CONDITION_FAILED') isUnmarked = true;

@@ -48,7 +48,7 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
     const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
       throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
     let readAt: number | undefined = began;
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const [page, revision] = await pageOf(call, kind, from, readAt);
       const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
       const jobs = old.map(({ name }) => keysOf(call.prefix, name));

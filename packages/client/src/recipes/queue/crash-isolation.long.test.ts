@@ -17,7 +17,7 @@ for (const [jobs, concurrency, attempts, bad] of [
     await queue.addMany(numbers(jobs));
     const isBad = (value: number): boolean => bad.some((one) => one === value);
     const done = new Set<number>();
-    for (let hasCrashed = true; hasCrashed; ) {
+    for (let hasCrashed = true; hasCrashed;) {
       hasCrashed = false;
       const worker = start(
         async ({ value, signal }) => {
@@ -96,7 +96,7 @@ for (const [attempts, bad] of [
     const { node, queue, runs, start, takeTime, dead } = await setUp(t, { attempts, timeout: '10s' });
     await queue.addMany(numbers(7));
     const done = new Set<number>();
-    for (let hasCrashed = true; hasCrashed; ) {
+    for (let hasCrashed = true; hasCrashed;) {
       hasCrashed = false;
       const worker = start(
         async ({ value, signal }) => {

@@ -126,7 +126,7 @@ export class CrashIsolation {
       await this.#record(spared, 'spared', true);
     }
     // Jobs that arrive meanwhile must also store first that they wait.
-    for (let recorded: Promise<unknown> | undefined; recorded !== this.#recorded; ) {
+    for (let recorded: Promise<unknown> | undefined; recorded !== this.#recorded;) {
       recorded = this.#recorded;
       await Promise.all([recorded, this.#taker.answered()]);
       if (isStopping() || !(await this.#taker.claimer.record(hold, 'begun'))) return false;

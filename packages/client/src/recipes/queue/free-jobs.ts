@@ -237,7 +237,7 @@ export class FreeJobs {
   /** Where a name is in `#free`, or belongs. */
   #indexOf(name: string): number {
     let low = 0;
-    for (let high = this.#free.length; low < high; ) {
+    for (let high = this.#free.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((this.#free[middle] ?? name) < name) low = middle + 1;
       else high = middle;

@@ -84,7 +84,7 @@ async function checkGroups(call: QueueCall): Promise<void> {
 async function missingJobs({ deps: { kv }, prefix }: QueueCall, names: string[]): Promise<string[]> {
   const folder = queueKey(prefix, 'jobs');
   const missing = new Set(names.sort());
-  for (let at = 0, wanted = names.length; at < names.length; ) {
+  for (let at = 0, wanted = names.length; at < names.length;) {
     const limit = Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, wanted));
     const rows = await kv.list({ start: folder + names[at], end: endOf(folder), limit, keysOnly: true }).toArray();
     const [from, last] = [at, rows[limit - 1]?.keyText()];

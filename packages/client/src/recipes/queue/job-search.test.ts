@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nameAt } from './job-keys.js';
 import { JobSearch, type KeyRange } from './job-search.js';
 
@@ -10,7 +10,7 @@ function queueOf(length: number, free: readonly number[], together: number) {
     nameAt({ timeMs: 1.8e12 + Math.floor(index / together), revision: 7, chance: 0.5, index }, undefined);
   const rankOf = (folder: string, key: string): number => {
     let low = 0;
-    for (let high = length; low < high; ) {
+    for (let high = length; low < high;) {
       const middle = (low + high) >>> 1;
       if (folder + nameOf(middle) < key) low = middle + 1;
       else high = middle;
@@ -43,7 +43,7 @@ function queueOf(length: number, free: readonly number[], together: number) {
 test('finds the few waiting jobs among a million marked ones without listing those', async () => {
   const places = fc.uniqueArray(fc.nat(999_999), { maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(places, fc.constantFrom(1, 300, 1_000_000), async (free, together) => {
+    fc.property(places, fc.constantFrom(1, 300, 1_000_000), async (free, together) => {
       const { search, cost, nameOf } = queueOf(1_000_000, free, together);
       assert.deepEqual(
         (await search.waiting(100)).map(({ name }) => name),

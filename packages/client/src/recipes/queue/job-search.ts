@@ -50,7 +50,7 @@ export class JobSearch {
   async waiting(limit: number, from = '', to?: string): Promise<Found[]> {
     const found: Found[] = [];
     let marked = 0;
-    for (let start: string | undefined = from; start !== undefined && found.length < limit; ) {
+    for (let start: string | undefined = from; start !== undefined && found.length < limit;) {
       const { rows, next } = await this.#page('jobs', limit + marked, start, to);
       const marks = rows.length === 0 ? [] : await this.#reader.list(this.#range('marks', start, next ?? to), 0);
       const taken = new Set(marks.map(({ key }) => nameIn(key, queueKey(this.#prefix, 'marks'))));
@@ -82,7 +82,7 @@ export class JobSearch {
   /** The oldest waiting job is the first of its priority, or the first parked one of its group. 0 if none is waiting. */
   async oldestWaitingMs(nowMs: number): Promise<number> {
     let ageMs = nowMs - (await this.#oldestParkedMs(nowMs));
-    for (let from = ''; from < timeName(nowMs); ) {
+    for (let from = ''; from < timeName(nowMs);) {
       const [first] = await this.waiting(1, from, timeName(nowMs));
       if (first === undefined) break;
       const { priority, dueAtMs } = placeOf(first.name, nowMs);
@@ -107,7 +107,7 @@ export class JobSearch {
   async #first(part: QueuePart, limit: number, from: string, isWanted: (row: Found) => boolean): Promise<Found[]> {
     const found: Found[] = [];
     let read = 0;
-    for (let start: string | undefined = from; start !== undefined && found.length < limit; ) {
+    for (let start: string | undefined = from; start !== undefined && found.length < limit;) {
       const { rows, next } = await this.#page(part, limit + read, start);
       found.push(...rows.filter(isWanted));
       read += rows.length;

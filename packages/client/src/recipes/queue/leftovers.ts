@@ -22,7 +22,7 @@ export class Leftovers {
   /** Ends at the first page without leftovers, so that the cost does not grow with the number of jobs. */
   async sweep(prefix: string, signal: AbortSignal): Promise<void> {
     const folder = chainKey(prefix, '');
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const page = { prefix: folder, start: folder + this.#from, limit: PAGE_ROWS, keysOnly: true, signal };
       const keys = (await this.#deps.kv.list(page).toArray()).map((row) => row.keyText());
       this.#from = keys[PAGE_ROWS - 1]?.slice(folder.length) ?? '';

@@ -31,7 +31,7 @@ export const ORDER_TTL_MS = 86_400_000;
 export async function readEnd({ deps, prefix, deadline }: QueueCall<ProducerDeps>, priority: number): Promise<End> {
   const { kv, random } = deps;
   const order = queueKey(prefix, 'order');
-  for (let start = order + firstOrderName(priority, wallMs(deps)); ; ) {
+  for (let start = order + firstOrderName(priority, wallMs(deps)); ;) {
     const list = kv.list({ prefix: order, start, limit: 1, keysOnly: true, ...deadline.step() });
     const key = (await list.toArray())[0]?.keyText() ?? order;
     const name = nameIn(key, order);

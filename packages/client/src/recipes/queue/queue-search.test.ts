@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { searchQueues } from './queue-search.js';
 
 /** Searches dead letters, of which each queue has the given number. `looked` counts the keys that a node would read. */
@@ -30,7 +30,7 @@ async function search(letters: Record<string, number>, pageKeys: number) {
 test('it finds each queue, also among the dead letters of another', async () => {
   const name = fc.constantFrom('a', 'mail', 'mail/dead', 'mail/dead/5', 'mail/dead/5/dead', 'mail/x', 'z');
   const letters = fc.dictionary(name, fc.constantFrom(1, 2, 7, 1_200));
-  const property = fc.asyncProperty(letters, fc.integer({ min: 1, max: 8 }), async (counts, pageKeys) =>
+  const property = fc.property(letters, fc.integer({ min: 1, max: 8 }), async (counts, pageKeys) =>
     assert.deepEqual((await search(counts, pageKeys)).names, Object.keys(counts).sort()),
   );
   await fc.assert(property, { seed: 1 });

@@ -9,7 +9,7 @@ import { after, test, type TestContext } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startServer } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Deferred } from '../../base/deferred.js';
 import { connect } from '../../connect.js';
 import { failure } from '../../testing/client-error.js';
@@ -233,7 +233,7 @@ for (const [delayed, chooser] of [
       minLength: 150,
       maxLength: 150,
     });
-    for (const [step, at, isTaking] of fc.sample(all, { seed: 28, numRuns: 1 }).flat()) {
+    for (const [step, at, isTaking] of (await fc.sample(all, { seed: 28, numRuns: 1 })).flat()) {
       if (step !== 3 || !held.some(({ id }) => id === old[at % delayed])) await steps[step]?.(at);
       if (!isTaking) continue;
       const unavailable = new Set([...(await names('marks')), 'jobs', 'order']);

@@ -19,7 +19,7 @@ const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE
 /** False if no delayed job has this id. */
 export async function runJobNow(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<boolean> {
   const { deps, deadline } = call;
-  for (let mayMove = true; ; ) {
+  for (let mayMove = true; ;) {
     const revision = await revisionOf(call);
     const { keys } = await findCurrentJob(call, id, revision);
     checkPosition(keys, position);

@@ -108,7 +108,7 @@ for (const chooser of ['worker', 'server'] as const) {
     const earlier = chooser === 'worker' ? 62 : 63;
     assert.deepEqual(started, numbers(CALLERS).slice(earlier));
     assert.equal(results.filter(({ status }) => status === 'rejected').length, earlier);
-    for (const free = new Set(numbers(earlier)); free.size > 0; )
+    for (const free = new Set(numbers(earlier)); free.size > 0;)
       free.delete(Number((await kv.queue(t.name).take())?.value));
   });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyValue } from '../../base/key-value.js';
 import { Timetable } from './timetable.js';
 
@@ -9,9 +9,9 @@ function rowOf(nextAtMs: number, modRevision: number): KeyValue {
   return new KeyValue(new Uint8Array(), value, { createRevision: 1, modRevision, version: 1 }, modRevision);
 }
 
-test('it has the newest row of each key, by time and then by key', () => {
+test('it has the newest row of each key, by time and then by key', async () => {
   const steps = fc.array(fc.tuple(fc.nat(9), fc.option(fc.nat(4)), fc.nat(20), fc.nat(10)), { size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const [table, model] = [new Timetable(), new Map<number, { text: string; revision: number }>()];
       for (const [name, atMs, revision, count] of all) {

@@ -68,7 +68,7 @@ function isLater(entry: Entry, other: Entry): boolean {
 /** Where an entry is, or belongs. */
 function placeOf(entry: Entry, sorted: readonly Entry[]): number {
   let low = 0;
-  for (let high = sorted.length; low < high; ) {
+  for (let high = sorted.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (isLater(sorted[middle] ?? entry, entry)) low = middle + 1;
     else high = middle;

@@ -98,7 +98,7 @@ export class ScriptedServers {
       this.#checkCompacted(begin);
       yield this.#message({ revision: begin - 1, events: [], isFragment: false });
       let next = Math.min(begin, Math.max(1, this.compactRevision, begin - script.replays));
-      for (let count = 0; count < script.messages; ) {
+      for (let count = 0; count < script.messages;) {
         // Repeated revisions may have been compacted.
         next = Math.max(next, Math.min(begin, this.compactRevision));
         this.#checkCompacted(next);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as commands from '../command.js';
 import { levelOfCommand, roomNeeded } from '../command-table.js';
 import { buildBatch, checkCommand } from '../entry-codec.js';
@@ -124,7 +124,7 @@ test('a repeated claim has the same outcome, also after a restart', () => {
   assert.deepEqual([shard.apply(command), shard.names('m/')], [first, ['a']]);
 });
 
-test('claims and counts agree with a plain list, whatever the cache has seen', () => {
+test('claims and counts agree with a plain list, whatever the cache has seen', async () => {
   const key = fc.tuple(
     fc.constantFrom('j/', 'j/', 'm/', 't/'),
     fc.constantFrom('', 'a', 'a\0', 'a/x', 'a0', 'b', 'c', 'd'),
@@ -159,11 +159,11 @@ test('claims and counts agree with a plain list, whatever the cache has seen', (
       if (action === 'compact' && shard.apply(commands.encodeCompact(revision))) machine.compactSlice();
     }
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
-test('a full set of ranges still has every key, in order', () => {
-  const keys = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 3 }), { numRuns: 4 * RANGES_MAX, seed: 1 });
+test('a full set of ranges still has every key, in order', async () => {
+  const keys = await fc.sample(fc.uint8Array({ minLength: 1, maxLength: 3 }), { numRuns: 4 * RANGES_MAX, seed: 1 });
   const set = new RangeSet();
   for (const key of keys) set.add(key);
   let ranges = 1;
@@ -227,7 +227,7 @@ test('at its quota, claims take what fits into the reserve, and all keys can be 
   while (shard.apply(txn(claim(63)))?.kind === 'transaction') assert.ok(shard.names('m/').length < 999);
   assert.ok(shard.machine.sizes.liveBytes <= maxBytes + 65_536);
   assert.deepEqual(shard.take(put('x'), claim(1)), []);
-  for (let held = shard.names('m/'); held.length > 0; )
+  for (let held = shard.names('m/'); held.length > 0;)
     held = shard.take(...held.flatMap((name) => ['j/', 'm/', 't/'].map((kind) => remove(kind + name))), claim(63));
   assert.deepEqual(shard.names('j/'), []);
 });

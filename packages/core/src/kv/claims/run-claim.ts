@@ -70,7 +70,7 @@ function* choose({ state, budget, quota }: Execution, claim: ClaimOperation) {
   const chosen: Unclaimed[] = [];
   const triesKeys: Uint8Array[] = [];
   let overQuota: OverQuotaOutcome | undefined;
-  for (let bytes = 0, namesBytes = -1, growth = NO_GROWTH; chosen.length < limit; ) {
+  for (let bytes = 0, namesBytes = -1, growth = NO_GROWTH; chosen.length < limit;) {
     const found = search.next(budget);
     if (found === undefined) break;
     if (found === 'paused') {

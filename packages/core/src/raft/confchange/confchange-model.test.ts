@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type JointConfig, jointVoteResult } from '../quorum/joint.js';
 import type { ConfState } from '../snapshot.js';
 import { Tracker } from '../tracker/tracker.js';
@@ -101,9 +101,9 @@ function startTracker(): Tracker {
   return tracker;
 }
 
-test('thesis 4.1, 4.3: membership changes have the result of a simple model, and are refused when it refuses them', () => {
+test('thesis 4.1, 4.3: membership changes have the result of a simple model, and are refused when it refuses them', async () => {
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 25 }), (changes) => {
       const tracker = startTracker();
       for (const asked of changes) {
@@ -123,9 +123,9 @@ test('thesis 4.1, 4.3: membership changes have the result of a simple model, and
   assert.ok(accepted > 1000, `${accepted} changes`);
 });
 
-test('thesis 4.1, 4.3: every quorum before a change and every quorum after it have a node in common', () => {
+test('thesis 4.1, 4.3: every quorum before a change and every quorum after it have a node in common', async () => {
   let compared = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 25 }), (changes) => {
       const tracker = startTracker();
       for (const asked of changes) {

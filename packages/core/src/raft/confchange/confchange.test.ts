@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Tracker } from '../tracker/tracker.js';
 import { changeMembership } from './changer.js';
 import { ConfChangeDecodeError, decodeConfChange, encodeConfChange } from './codec.js';
@@ -32,8 +32,8 @@ const changesV2 = (maxId: number): fc.Arbitrary<ConfChangeV2> =>
   );
 const changesV1 = fc.record({ version: fc.constant(1 as const), change: single(2 ** 52), context: contexts }, PLAIN);
 
-test('configuration changes are decoded as they were encoded', () => {
-  fc.assert(
+test('configuration changes are decoded as they were encoded', async () => {
+  await fc.assert(
     fc.property(fc.oneof(changesV1, changesV2(2 ** 52)), (change: ConfChange) => {
       assert.deepEqual(decodeConfChange(encodeConfChange(change)), change);
     }),
@@ -41,8 +41,8 @@ test('configuration changes are decoded as they were encoded', () => {
   assert.equal(encodeConfChange(LEAVE_JOINT).length, 0);
 });
 
-test('bytes that are not a valid configuration change are refused', () => {
-  fc.assert(
+test('bytes that are not a valid configuration change are refused', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), (bytes) => {
       try {
         assert.deepEqual(encodeConfChange(decodeConfChange(bytes)), bytes);
@@ -54,8 +54,8 @@ test('bytes that are not a valid configuration change are refused', () => {
   );
 });
 
-test('any sequence of changes leads to a valid membership, which can be restored from its ConfState', () => {
-  fc.assert(
+test('any sequence of changes leads to a valid membership, which can be restored from its ConfState', async () => {
+  await fc.assert(
     fc.property(fc.array(changesV2(6), { maxLength: 20 }), (changes) => {
       const tracker = new Tracker(10, 100);
       changes.forEach((change, at) => {

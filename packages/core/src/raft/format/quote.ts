@@ -19,7 +19,7 @@ const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 /** `"text"`: printable characters are kept; others and invalid UTF-8 are escaped. */
 export function quoteBytes(bytes: Uint8Array): string {
   let text = '"';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const code = codePointIn(bytes, at);
     text += code < 0 ? hexEscape(byteAt(bytes, at)) : quoteCodePoint(code);
     at += code < 0 ? 1 : bytesOf(code).length;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jointCommittedIndex, jointVoteResult } from './joint.js';
 import { committedIndex, type MajorityConfig, type VoteResult, voteResult } from './majority.js';
 
@@ -29,8 +29,8 @@ function bruteForceVote(config: MajorityConfig, given: Readonly<Record<string, b
   return wins.some((isWon) => isWon) ? 'pending' : 'lost';
 }
 
-test('the committed index of a majority equals the result of counting voters', () => {
-  fc.assert(
+test('the committed index of a majority equals the result of counting voters', async () => {
+  await fc.assert(
     fc.property(configs, indexes, (config, acked) => {
       assert.equal(committedIndex(config, { ackedIndex: (id) => acked[id] }), bruteForce(config, acked));
     }),
@@ -38,8 +38,8 @@ test('the committed index of a majority equals the result of counting voters', (
   );
 });
 
-test('a joint configuration commits what both halves commit', () => {
-  fc.assert(
+test('a joint configuration commits what both halves commit', async () => {
+  await fc.assert(
     fc.property(configs, configs, indexes, (incoming, outgoing, acked) => {
       const expected = Math.min(bruteForce(incoming, acked), bruteForce(outgoing, acked));
       assert.equal(jointCommittedIndex({ incoming, outgoing }, { ackedIndex: (id) => acked[id] }), expected);
@@ -48,8 +48,8 @@ test('a joint configuration commits what both halves commit', () => {
   );
 });
 
-test('a vote is won, lost or pending, as trying all possible answers shows', () => {
-  fc.assert(
+test('a vote is won, lost or pending, as trying all possible answers shows', async () => {
+  await fc.assert(
     fc.property(configs, configs, votes, (incoming, outgoing, given) => {
       const source = { vote: (id: number) => given[id] };
       const [first, second] = [bruteForceVote(incoming, given), bruteForceVote(outgoing, given)];

@@ -37,7 +37,7 @@ const SEPARATOR = '----';
 export function parseScenario(text: string): readonly Case[] {
   const lines = text.split('\n').map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
   const cases: Case[] = [];
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const start = (lines[at] ?? '').trim();
     if (start === '' || start.startsWith('#')) {
       at += 1;

@@ -1,5 +1,5 @@
 /** Random messages, as members may send them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type {
   AckMessage,
   GossipAddress,

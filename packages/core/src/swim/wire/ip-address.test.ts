@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isIP } from 'node:net';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ipBytes, ipText, shortestIp } from './ip-address.js';
 
 const hex = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : Buffer.from(bytes).toString('hex'));
@@ -34,11 +34,11 @@ test('invalid addresses are refused', () => {
   }
 });
 
-test('text is a valid address exactly if Node says so', () => {
+test('text is a valid address exactly if Node says so', async () => {
   const text = fc.oneof(
     fc.ipV4(),
     fc.ipV6(),
     fc.string({ unit: fc.constantFrom('0', '1', 'f', ':', '.'), maxLength: 20 }),
   );
-  fc.assert(fc.property(text, (value) => assert.equal(ipBytes(value) !== undefined, isIP(value) !== 0, value)));
+  await fc.assert(fc.property(text, (value) => assert.equal(ipBytes(value) !== undefined, isIP(value) !== 0, value)));
 });

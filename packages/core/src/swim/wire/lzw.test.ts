@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decompressLzw } from './lzw.js';
 import { GossipWireError } from './wire-error.js';
 
@@ -36,7 +36,7 @@ test('output of the maximum size is accepted, one more byte is refused', () => {
   assert.throws(() => decompress(TO_BE, 23), { reason: 'tooLarge' });
 });
 
-test('changed, truncated and random bytes never give more than the limit, and fail only with a GossipWireError', () => {
+test('changed, truncated and random bytes never give more than the limit, and fail only with a GossipWireError', async () => {
   const attempt = (bytes: Uint8Array): void => {
     try {
       const out = decompressLzw(bytes, 0, bytes.length, 20_000);
@@ -45,9 +45,9 @@ test('changed, truncated and random bytes never give more than the limit, and fa
       if (!(error instanceof GossipWireError)) throw error;
     }
   };
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), attempt), { numRuns: 2000 });
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), attempt), { numRuns: 2000 });
   const place = fc.integer({ min: 0, max: filled.length - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(place, place, fc.integer({ min: 1, max: 255 }), (changed, end, by) => {
       const bytes = filled.slice();
       bytes[changed] = (bytes[changed] ?? 0) ^ by;

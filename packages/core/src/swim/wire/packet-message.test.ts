@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PacketMessage } from '../message.js';
 import { packetMessage } from '../testing/arbitrary-message.js';
 import { decodePacketMessage, encodePacketMessage } from './packet-message.js';
@@ -86,8 +86,8 @@ for (const [name, message, hex] of goldens) {
   });
 }
 
-test('every message is read as it was written, and does not keep the packet in memory', () => {
-  fc.assert(
+test('every message is read as it was written, and does not keep the packet in memory', async () => {
+  await fc.assert(
     fc.property(packetMessage, (message) => {
       const packet = encodePacketMessage(message).slice();
       const read = decodePacketMessage(packet);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PacketMessage } from '../message.js';
 import { packetMessage } from '../testing/arbitrary-message.js';
 import { PACKET_INFLATED_BYTES_MAX, PACKET_MESSAGES_MAX, PACKET_REFUSED_MAX } from './limits.js';
@@ -37,8 +37,8 @@ test('compounds and checksums are encoded as by memberlist', () => {
   assert.deepEqual(checked.subarray(5), Buffer.from(compound));
 });
 
-test('messages are read through all layers, together and alone', () => {
-  fc.assert(
+test('messages are read through all layers, together and alone', async () => {
+  await fc.assert(
     fc.property(fc.array(packetMessage, { minLength: 1, maxLength: 9 }), (messages) => {
       const compound = encodeCompound(messages.map(encodePacketMessage));
       const read = { messages, refused: [] };
@@ -113,8 +113,8 @@ function bomb(runs: number): Uint8Array {
   return Uint8Array.from([9, ...fromHex('82a4416c676f00a3427566da'), length >>> 8, length & 0xff, ...packed]);
 }
 
-test('packets with changed, missing or random bytes are read in part or refused, and never throw', () => {
-  fc.assert(
+test('packets with changed, missing or random bytes are read in part or refused, and never throw', async () => {
+  await fc.assert(
     fc.property(
       fc.array(packetMessage, { minLength: 1, maxLength: 4 }),
       fc.nat(),
@@ -134,7 +134,7 @@ test('packets with changed, missing or random bytes are read in part or refused,
     ),
     { numRuns: 1000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 13 }), fc.uint8Array({ maxLength: 100 }), (type, noise) => {
       decodePacket(Uint8Array.from([type, ...noise]), crc32);
     }),

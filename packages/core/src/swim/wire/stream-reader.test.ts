@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PushPullMessage, StreamMessage } from '../message.js';
 import { streamMessage } from '../testing/arbitrary-message.js';
 import { PUSHED_MEMBERS_MAX } from './limits.js';
@@ -52,8 +52,8 @@ test('a push/pull, a user message and an error are encoded as by memberlist', ()
   }
 });
 
-test('a message is complete with its last byte, however the stream was split', () => {
-  fc.assert(
+test('a message is complete with its last byte, however the stream was split', async () => {
+  await fc.assert(
     fc.property(streamMessage, fc.nat(), (message, place) => {
       const bytes = encodeStreamMessage(message);
       assert.deepEqual(readBytewise(bytes), [message, bytes.length]);
@@ -66,8 +66,8 @@ test('a message is complete with its last byte, however the stream was split', (
   );
 });
 
-test('a stream with any changed byte gives a message, waits for more, or fails with a GossipWireError', () => {
-  fc.assert(
+test('a stream with any changed byte gives a message, waits for more, or fails with a GossipWireError', async () => {
+  await fc.assert(
     fc.property(streamMessage, fc.nat(), fc.integer({ min: 1, max: 255 }), (message, place, by) => {
       const bytes = encodeStreamMessage(message);
       const at = place % bytes.length;

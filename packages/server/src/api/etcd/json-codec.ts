@@ -32,7 +32,7 @@ export function fromJson(type: MessageType, body: string): readonly Uint8Array[]
 export function* toJson(type: MessageType, bytes: Uint8Array): Generator<string> {
   let text = '{';
   let last: Field | undefined;
-  for (const reader = new ProtoReader(bytes); reader.at < reader.end; ) {
+  for (const reader = new ProtoReader(bytes); reader.at < reader.end;) {
     const tag = reader.tag();
     const field = type.fields.get(tag >>> 3);
     if (field === undefined) {

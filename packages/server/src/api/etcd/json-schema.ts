@@ -100,7 +100,7 @@ class Descriptor {
   readonly #parts: { readonly field: number; readonly bytes: Uint8Array }[] = [];
 
   constructor(bytes: Uint8Array) {
-    for (const reader = new ProtoReader(bytes); reader.at < reader.end; ) {
+    for (const reader = new ProtoReader(bytes); reader.at < reader.end;) {
       const tag = reader.tag();
       if (tag % 8 === 0) this.#numbers.set(tag >>> 3, reader.int32());
       else this.#parts.push({ field: tag >>> 3, bytes: reader.bytes() });

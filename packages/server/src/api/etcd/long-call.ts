@@ -81,7 +81,7 @@ export class LongCall {
 
 /** For work that may happen twice. */
 export async function retryInOutage<T>(clock: Clock, forMs: number, work: () => Promise<T>): Promise<T> {
-  for (const untilMs = clock.nowMs() + forMs; ; ) {
+  for (const untilMs = clock.nowMs() + forMs; ;) {
     try {
       return await work();
     } catch (error) {

@@ -79,7 +79,7 @@ for (const keyspace of ['', 'sharded']) {
   test(`every page can be short: ${keyspace || 'default'}`, async (t) => {
     const { page } = await start(t, 200, 1_000, keyspace);
     const pages: string[][] = [];
-    for (let request = { ...all, keyspace, pageBytes: 20_000 }; ; ) {
+    for (let request = { ...all, keyspace, pageBytes: 20_000 }; ;) {
       const last = await page(request);
       pages.push(keysIn(last));
       if (last.pageToken === 0) break;

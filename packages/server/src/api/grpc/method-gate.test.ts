@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeBatchRequest, encodeBatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isGated } from '../../service/gate/ticket.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { operationsOf } from './method-gate.js';
@@ -14,15 +14,15 @@ const item = fc.oneof(
   fc.nat(20_000).map((length) => ({ set: { key, value: new Uint8Array(length) } })),
 );
 
-test('a batch counts as its operations, without keep-alives', () => {
+test('a batch counts as its operations, without keep-alives', async () => {
   const property = fc.property(fc.array(item), (operations) => {
     const counted = operations.filter((each) => !('keepAliveLease' in each)).length;
     assert.equal(operationsOf(encodeBatchRequest({ operations })), counted);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test('no changed batch counts as fewer operations than it runs', () => {
+test('no changed batch counts as fewer operations than it runs', async () => {
   const hidden = Uint8Array.of(0x0a, 7, 0x2a, 0, 0x12, 3, 0x0a, 1, 1);
   assert.equal(operationsOf(hidden), 1, 'a set behind a keep-alive');
   const operations = Array.from({ length: BATCH_OPERATIONS_MAX + 1 }, () => ({ keepAliveLease: {} }));
@@ -34,7 +34,7 @@ test('no changed batch counts as fewer operations than it runs', () => {
     const counted = operationsOf(bytes);
     assert.ok(counted >= workOf(bytes) && counted <= BATCH_OPERATIONS_MAX);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 /** 0 if it is malformed. */

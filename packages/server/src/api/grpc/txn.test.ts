@@ -18,7 +18,7 @@ async function start(t: TestContext): Promise<{ readonly node: Server; readonly 
     await node.close();
   });
   // A single node raises its level at its next tick.
-  for (let isReady = false; !isReady; ) {
+  for (let isReady = false; !isReady;) {
     isReady = await client.call(KV, 'Txn', {}).then(
       () => true,
       (error: { readonly code: number }) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { WatchBatch, WatchEvent } from '../../service/kv-service.js';
 import { EventTexts, failureText, progressText, readEventId } from './event-stream.js';
 import { EventStreamParser } from './testing/event-source.js';
@@ -96,7 +96,7 @@ const histories = fc
 function batchesFrom(events: readonly WatchEvent[], cuts: readonly number[]): WatchBatch[] {
   const batches: WatchBatch[] = [];
   const sizes = [...cuts];
-  for (let start = 0; start < events.length; ) {
+  for (let start = 0; start < events.length;) {
     const end = start + (sizes.shift() ?? events.length);
     const last = events[Math.min(end, events.length) - 1]?.kv.modRevision ?? 0;
     const isFragment = events[end]?.kv.modRevision === last;
@@ -106,8 +106,8 @@ function batchesFrom(events: readonly WatchEvent[], cuts: readonly number[]): Wa
   return batches;
 }
 
-test('a client that is disconnected after any event, any number of times, sees each event once and in order', () => {
-  fc.assert(
+test('a client that is disconnected after any event, any number of times, sees each event once and in order', async () => {
+  await fc.assert(
     fc.property(histories, fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 10 }), ({ events, cuts }, lives) => {
       const seen: string[] = [];
       let id = '9';

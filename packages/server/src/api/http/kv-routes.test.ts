@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KvorumError } from '@kvorum/protocol';
 import { startTestApi } from './testing/test-api.js';
 
@@ -238,7 +238,7 @@ test('a key of any bytes can be written and read', async (t) => {
   const api = await startTestApi(t);
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 200 });
   await fc.assert(
-    fc.asyncProperty(bytes, fc.uint8Array({ maxLength: 100 }), fc.boolean(), async (key, value, isUpper) => {
+    fc.property(bytes, fc.uint8Array({ maxLength: 100 }), fc.boolean(), async (key, value, isUpper) => {
       const hex = Buffer.from(key).toString('hex');
       const escaped = (isUpper ? hex.toUpperCase() : hex).replaceAll(/../g, '%$&');
       assert.equal((await api.call('PUT', `/kv/${escaped}`, { body: value })).status, 200);
@@ -268,7 +268,7 @@ test('any target gets a response, never a crash', async (t) => {
     '1',
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(pieces, { maxLength: 12 }), async (parts) => {
+    fc.property(fc.array(pieces, { maxLength: 12 }), async (parts) => {
       const answer = await api.call('GET', `/${parts.join('')}`);
       assert.ok([200, 307, 400, 404].includes(answer.status), `${parts.join('')} → ${answer.status}`);
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readTraceParent } from './trace-parent.js';
 
 const TRACE_ID = '4bf92f3577b34da6a3ce929d0e0e4736';
@@ -40,8 +40,8 @@ test('an invalid traceparent is ignored', () => {
   }
 });
 
-test('any text is a valid parent or none', () => {
-  fc.assert(
+test('any text is a valid parent or none', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.option(fc.string(), { nil: undefined }), (parent, state) => {
       assert.equal(readTraceParent(parent, state), undefined);
       assert.equal(readTraceParent(`00-${TRACE_ID}-${SPAN_ID}-01`, state)?.traceId, TRACE_ID);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isMajority } from '../../shard/configuration/membership.js';
 import { hasMajority, type Link, neededZones, type ShardVotes, survivalOf } from './survival.js';
 
@@ -21,7 +21,7 @@ function works({ voters, votersOutgoing, votersNext, faults }: ShardVotes, witho
   );
 }
 
-test('the answers equal those of trying every set of nodes in every configuration', () => {
+test('the answers equal those of trying every set of nodes in every configuration', async () => {
   const some = fc.subarray(all, { minLength: 1 });
   const shard = fc
     .tuple(some, fc.option(some, { freq: 2 }), fc.option(some, { freq: 2 }), fc.subarray(all, { maxLength: 1 }))
@@ -29,7 +29,7 @@ test('the answers equal those of trying every set of nodes in every configuratio
       const faults = new Map(away.map((id) => [id, 'away' as const]));
       return shardOn(voters, { votersNext: next ?? voters, votersOutgoing: outgoing ?? [], faults });
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(shard, { minLength: 1, maxLength: 2 }), (shards) => {
       const fatal = subsets.filter((without) => !shards.every((each) => works(each, without)));
       assert.deepEqual(
@@ -43,10 +43,10 @@ test('the answers equal those of trying every set of nodes in every configuratio
   );
 });
 
-test('with broken links, the answers equal those of looking for a voter that reaches a majority', () => {
+test('with broken links, the answers equal those of looking for a voter that reaches a majority', async () => {
   const links = fc.subarray(all.flatMap((a) => all.filter((b) => a < b).map((b): Link => [a, b])));
   const faulty = fc.subarray(all, { maxLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(all, { minLength: 1 }), links, faulty, (voters, brokenLinks, hung) => {
       const shard = shardOn(voters, { brokenLinks, faults: new Map(hung.map((id) => [id, 'hung'])) });
       const reaches = (a: number, b: number) =>

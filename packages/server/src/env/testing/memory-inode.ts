@@ -115,7 +115,7 @@ function tear(content: Content, change: FileChange, random: Random): 'kept' | 'l
     content.apply({ kind: 'write', position, bytes: bytes.subarray(0, below(random, bytes.length + 1)) });
     return 'torn';
   }
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const to = Math.min(bytes.length, from + SECTOR_BYTES - ((position + from) % SECTOR_BYTES));
     if (below(random, 2) === 0) {
       content.apply({ kind: 'write', position: position + from, bytes: bytes.subarray(from, to) });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import * as calls from './call-table.js';
@@ -232,7 +232,7 @@ for (const [key, [name, request, answer]] of Object.entries(examples)) {
       for (const text of ['', '{', '[]', 'null']) assert.throws(() => codec.decode(Buffer.from(text)), invalid);
     });
 
-    test(`a cut, changed or random ${side} of ${name} is read or refused`, () => {
+    test(`a cut, changed or random ${side} of ${name} is read or refused`, async () => {
       const survives = (bytes: Uint8Array): void => {
         try {
           codec.decode(bytes);
@@ -246,7 +246,7 @@ for (const [key, [name, request, answer]] of Object.entries(examples)) {
         survives(whole.map((byte, index) => (index === at ? byte ^ 1 : byte)));
       }
       const fields = fc.constantFrom('unknown', ...Object.keys(body));
-      fc.assert(
+      await fc.assert(
         fc.property(fields, fc.jsonValue(), (field, value) => survives(encodeBody({ ...body, [field]: value }))),
       );
     });

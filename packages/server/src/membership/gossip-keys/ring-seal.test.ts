@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { decrypt, encrypt } from '../../transport/gossip/encryption.js';
 import { SealError } from '../../transport/gossip/refusal.js';
@@ -36,7 +36,7 @@ test('an encrypted ring is never accepted as a gossip packet, nor the reverse', 
   assert.equal(openRing(packet.toString('base64'), [keyOf(1)], question), undefined);
 });
 
-test('any bytes sent as an encrypted ring are a valid ring or none', () => {
+test('any bytes sent as an encrypted ring are a valid ring or none', async () => {
   const sealed = Buffer.from(sealRing(ring, keyOf(1), question, random), 'base64');
   for (let at = 0; at < sealed.length; at += 1) {
     const bad = Buffer.from(sealed);
@@ -44,13 +44,13 @@ test('any bytes sent as an encrypted ring are a valid ring or none', () => {
     assert.equal(openRing(bad.toString('base64'), [keyOf(1)], question), undefined);
     assert.equal(openRing(sealed.subarray(0, at).toString('base64'), [keyOf(1)], question), undefined);
   }
-  fc.assert(fc.property(fc.string(), (text) => openRing(text, [keyOf(1)], question) === undefined));
+  await fc.assert(fc.property(fc.string(), (text) => openRing(text, [keyOf(1)], question) === undefined));
   for (const keys of [[], ['x'], [1], 'x', Array.from({ length: 9 }, (_, n) => keyOf(n))]) {
     assert.equal(ringIn({ generation: 1, keys }), undefined);
   }
 });
 
-test('messages about keys, changed, cut or random, are read or refused', () => {
+test('messages about keys, changed, cut or random, are read or refused', async () => {
   const ringState = { generation: 3, keys: [fingerprintOf(2)], extras: [fingerprintOf(1)] };
   const asked = { question, holds: [fingerprintOf(1)] };
   assert.deepEqual(ringCall.request.decode(encodeBody(asked)), asked);
@@ -74,13 +74,13 @@ test('messages about keys, changed, cut or random, are read or refused', () => {
       survives(whole.subarray(0, at));
       survives(whole.map((byte, index) => (index === at ? byte ^ 1 : byte)));
     }
-    fc.assert(fc.property(fc.json(), (text) => survives(new TextEncoder().encode(text))));
+    await fc.assert(fc.property(fc.json(), (text) => survives(new TextEncoder().encode(text))));
   }
 });
 
-test('of two rings at most one is newer, and a ring from options is never taken over', () => {
+test('of two rings at most one is newer, and a ring from options is never taken over', async () => {
   const rings = fc.record({ generation: fc.nat(3), keys: fc.uniqueArray(fc.nat(4), { minLength: 1 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(rings, rings, (a, b) => {
       const [one, other] = [a, b].map(({ generation, keys }) => viewOfRing({ generation, keys: keys.map(keyOf) }));
       assert.ok(one !== undefined && other !== undefined);

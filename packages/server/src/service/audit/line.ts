@@ -118,7 +118,7 @@ export function shownPath(path: string): string {
 
 function encoded(bytes: Buffer): string {
   let text = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const byte = bytes[at] ?? 0;
     const length = byte < 0xc0 ? 1 : byte < 0xe0 ? 2 : byte < 0xf0 ? 3 : 4;
     const isChar = byte < 0x80 ? !isReserved(byte) : isUtf8(bytes.subarray(at, at + length));

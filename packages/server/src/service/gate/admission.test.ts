@@ -1,7 +1,7 @@
 /** `Admission` in virtual time. Its limits are 8 operations, and 4 while it is tight. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { WAITING_CALL_BYTES } from './admission.js';
 import { CALM_MS } from './overload-report.js';
 import { RunningCalls } from './running-calls.js';
@@ -345,7 +345,7 @@ test('a promise of the start rejects at the deadline, and says that nothing has 
   await assert.rejects(started ?? assert.fail(), { code: 'TIMEOUT', details: { mayHaveHappened: false } });
 });
 
-test('whatever happens, each call gets one result, a connection keeps its order, and nothing is left', () => {
+test('whatever happens, each call gets one result, a connection keeps its order, and nothing is left', async () => {
   const wanted = fc.record({
     operations: fc.constantFrom(1, 1, 3, 50),
     bytes: fc.nat(3_000),
@@ -371,5 +371,5 @@ test('whatever happens, each call gets one result, a connection keeps its order,
       assert.ok(own(calls).every((call, at) => call === own(rig.started)[at]));
     }
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prefixEnd } from '@kvorum/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addNamed, type Counts, noCounts } from './counters.js';
 import { choosePrefixes, keysIn, nameOf, prefixesOf, readName } from './prefixes.js';
 
@@ -40,8 +40,8 @@ test('ids that are words are found by their number, and a busy one keeps its row
   assert.deepEqual(rowsOf(['queues/a/x', 'queues/b/x']), { 'queues/a/': 1, 'queues/b/': 1 });
 });
 
-test('each call is in exactly one row', () => {
-  fc.assert(
+test('each call is in exactly one row', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: fc.constantFrom('a', 'b', '1', '/', ':', ' ') })), (keys) => {
       assert.equal(
         Object.values(rowsOf(keys)).reduce((sum, work) => sum + work, 0),
@@ -51,7 +51,7 @@ test('each call is in exactly one row', () => {
   );
 });
 
-test('a range counts for the longest prefix that has all of it', () => {
+test('a range counts for the longest prefix that has all of it', async () => {
   const of = (start: string, end?: string) =>
     keysIn({ start: Buffer.from(start), end: end ? Buffer.from(end) : undefined });
   assert.deepEqual(of('a/b', 'a/b\0'), { text: 'a/b', isOne: true });
@@ -60,7 +60,7 @@ test('a range counts for the longest prefix that has all of it', () => {
     ['a/b/', 'a/b/', 'a/', ''],
   );
   const key = fc.uint8Array({ max: 2, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, (start, end) => {
       const last = prefixEnd(Buffer.from(keysIn({ start, end }).text));
       assert.ok(last === undefined || Buffer.compare(end, last) <= 0);

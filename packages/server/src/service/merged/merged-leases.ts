@@ -39,7 +39,7 @@ interface Point {
 
 export async function* mergedLeases(shards: LeaseShards, request: LeaseListOptions): AsyncGenerator<LeasePage> {
   let left = request.limit || Number.POSITIVE_INFINITY;
-  for (let cursor: number | undefined = request.cursor ?? 0; cursor !== undefined && left > 0; ) {
+  for (let cursor: number | undefined = request.cursor ?? 0; cursor !== undefined && left > 0;) {
     const page: LeasePage = await pageAt(shards, cursor, Math.min(left, PAGE_LEASES_MAX));
     left -= page.leases.length;
     ({ cursor } = page);

@@ -106,7 +106,7 @@ async function* pagesOf(
   let mayFetch = firstBytes === undefined;
   let isComplete = false;
   try {
-    for (let left = limit || Number.POSITIVE_INFINITY; left > 0; ) {
+    for (let left = limit || Number.POSITIVE_INFINITY; left > 0;) {
       const part = queue.take();
       if (part === undefined) break;
       if (page.length === rowsMax || bytesLeft <= 0 || (part.needsPage && !mayFetch)) {

@@ -188,7 +188,7 @@ function keyPage(
 ): { readonly keys: readonly Uint8Array[]; readonly next: Uint8Array | undefined } {
   const keys: Uint8Array[] = [];
   let next = from;
-  for (let bytes = 0; keys.length < PAGE_ITEMS_MAX && bytes < PAGE_BYTES_MAX; ) {
+  for (let bytes = 0; keys.length < PAGE_ITEMS_MAX && bytes < PAGE_BYTES_MAX;) {
     const step = machine.leaseKeys(id, next, KEYS_STEP);
     keys.push(...step);
     const last = step[KEYS_STEP - 1];

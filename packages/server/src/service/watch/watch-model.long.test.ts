@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeCompact, encodeDelete, encodePut, RANGE_END_OPEN } from '@kvorum/core/kv/command.js';
 import type { WatchEvent, WatchOptions } from '../kv-service.js';
 import { bytes, type TestReader, WatchRig } from './testing/watch-rig.js';
@@ -235,7 +235,7 @@ function modelLine({ revision, key, value }: ModelEvent): string {
 
 test('watches with any start, slow readers, compactions and replaced states deliver what a simple model has', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 100, size: 'max' }), async (steps) => {
+    fc.property(fc.array(stepArbitrary, { maxLength: 100, size: 'max' }), async (steps) => {
       const bench = new Bench();
       for (const step of steps) {
         await bench.run(step);

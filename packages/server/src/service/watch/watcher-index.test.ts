@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type WatchedKeys, WatcherIndex } from './watcher-index.js';
 
-test('the index finds the same watchers as a filter, also after some have left', () => {
+test('the index finds the same watchers as a filter, also after some have left', async () => {
   const names = fc.string({ unit: fc.constantFrom('a', '\xff'), maxLength: 5 });
   const wishes = fc.array(fc.record({ name: names, isPrefix: fc.boolean(), leaves: fc.boolean() }));
   const property = fc.property(wishes, fc.array(names), (wished, keys) => {
@@ -23,5 +23,5 @@ test('the index finds the same watchers as a filter, also after some have left',
       assert.deepEqual(new Set(index.match(Buffer.from(key, 'latin1'))), new Set(wanted));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });

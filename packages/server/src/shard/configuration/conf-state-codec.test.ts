@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ConfStateError, decodeConfState, encodeConfState } from './conf-state-codec.js';
 
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 0xffff_ffff }), { maxLength: 9 });
@@ -12,11 +12,11 @@ const state = fc.record({
   autoLeave: fc.boolean(),
 });
 
-test('any ConfState is decoded as it was encoded', () => {
-  fc.assert(fc.property(state, (one) => assert.deepEqual(decodeConfState(encodeConfState(one)), { ...one })));
+test('any ConfState is decoded as it was encoded', async () => {
+  await fc.assert(fc.property(state, (one) => assert.deepEqual(decodeConfState(encodeConfState(one)), { ...one })));
 });
 
-test('any bytes, damaged, cut or random, are a ConfState or a ConfStateError', () => {
+test('any bytes, damaged, cut or random, are a ConfState or a ConfStateError', async () => {
   const decode = (bytes: Uint8Array): void => {
     try {
       const { voters, votersOutgoing, learners, learnersNext } = decodeConfState(bytes);
@@ -26,8 +26,8 @@ test('any bytes, damaged, cut or random, are a ConfState or a ConfStateError', (
       assert.ok(error instanceof ConfStateError, String(error));
     }
   };
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), decode));
-  fc.assert(
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), decode));
+  await fc.assert(
     fc.property(state, fc.nat(), fc.nat(255), (one, at, byte) => {
       const bytes = encodeConfState(one);
       decode(bytes.subarray(0, at % bytes.length));

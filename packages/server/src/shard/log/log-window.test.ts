@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { entriesBytes, entryBytes } from '@kvorum/core/raft/entry.js';
 import { COMPACTED, NOT_YET, UNAVAILABLE } from '@kvorum/core/raft/log-storage.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LogWindow, type LogWindowOptions } from './log-window.js';
 
 const confState = confStateOf([1, 2, 3]);
@@ -160,14 +160,14 @@ test('a pending request is still answered after the log restarts', () => {
   assert.equal(log.isReadWanted, true);
 });
 
-test('after any appends, replacements, compactions and trims, it equals a plain list', () => {
+test('after any appends, replacements, compactions and trims, it equals a plain list', async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append'), back: fc.nat(6), count: fc.nat(5), newTerm: fc.boolean() }),
     fc.record({ kind: fc.constant('compact'), share: fc.float({ min: 0, max: 1, noNaN: true }) }),
     fc.record({ kind: fc.constant('trim') }),
     fc.record({ kind: fc.constant('restore') }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(400), (steps, windowBytes) => {
       const log = emptyWindow({ windowBytes });
       let start = { index: 0, term: 0 };

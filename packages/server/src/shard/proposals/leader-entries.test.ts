@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeKeepSession } from '@kvorum/core/kv/command.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
@@ -37,8 +37,8 @@ test('a larger request gets its own batch', () => {
   );
 });
 
-test('batches keep order and limits, and no item is split', () => {
-  fc.assert(
+test('batches keep order and limits, and no item is split', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.integer({ min: 1, max: 700 }), fc.integer({ min: 1, max: 5000 }))), (shapes) => {
       const items = shapes.map(([count, bytes]) => item(count, bytes));
       const batches = packBatches(items);

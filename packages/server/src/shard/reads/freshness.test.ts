@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import type { FreshnessMessage } from '../../transport/freshness-codec.js';
 import { Freshness, type FreshnessCore, FreshPoints, FRESH_POINTS_MAX } from './freshness.js';
@@ -185,14 +185,14 @@ test('a single voter always knows the age, and its learner by the second round',
   assertAbout(leader.freshness.stalenessMs(10), 0);
 });
 
-test('with any delays, no reported age is below the true one, up to the drift of the clocks', () => {
+test('with any delays, no reported age is below the true one, up to the drift of the clocks', async () => {
   const action = fc.record({
     kind: fc.constantFrom('tick', 'toMember', 'toMember', 'toLeader', 'toLeader', 'pass', 'apply'),
     ms: fc.nat(400),
   });
   const rate = fc.double({ min: 0.5, max: 1.5, noNaN: true });
   let known = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { minLength: 40, maxLength: 120 }), rate, rate, (actions, leaderRate, memberRate) => {
       const leader = new Node(1, 1, [1, 2]);
       const member = new Node(2, 1, [1, 2]);

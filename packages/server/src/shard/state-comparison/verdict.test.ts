@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StateHashes } from '@kvorum/core/kv/meta.js';
 import type { JointConfig } from '@kvorum/core/raft/quorum/joint.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { judge } from './verdict.js';
 
 /** A replica's report: the log's part as a number, then the content's, undefined during compaction. */
@@ -126,11 +126,11 @@ function* completions(
   for (const value of candidates) yield* completions(new Map([...reported, [next, value]]), rest);
 }
 
-test('the verdict is correct for every possible report of the silent voters', () => {
+test('the verdict is correct for every possible report of the silent voters', async () => {
   const nodes = fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 5 });
   const config = fc.record({ incoming: nodes, outgoing: fc.oneof(fc.constant([]), nodes) });
   const reports = fc.dictionary(fc.integer({ min: 1, max: 7 }).map(String), fc.integer({ min: 1, max: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(config, reports, fc.boolean(), (voters, reported, isContent) => {
       const hashes = Object.entries(reported).map(([node, value]): [number, HashPair] => [
         Number(node),

@@ -126,7 +126,7 @@ export class IndexSaver {
       return false;
     };
     const { currentRevision: revision, keyCount: keys, historyId } = machine;
-    for (let start: Uint8Array | undefined = EMPTY_BYTES; start !== undefined; ) {
+    for (let start: Uint8Array | undefined = EMPTY_BYTES; start !== undefined;) {
       if (!(await pauseUntil(() => true))) return undefined;
       const part = machine.indexPart(start, revision, partBytes);
       start = part.nextKey;

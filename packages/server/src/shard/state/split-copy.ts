@@ -149,7 +149,7 @@ export class SplitCopy implements RunningSplit {
 
   async #followUntilSealed(): Promise<void> {
     const { machine, onNear } = this.#deps;
-    for (let before = Number.POSITIVE_INFINITY; machine.children === undefined; ) {
+    for (let before = Number.POSITIVE_INFINITY; machine.children === undefined;) {
       const slices = await this.#round();
       await this.#awaitCommits(0);
       // Under heavy writes, rounds stop getting shorter at a length that depends only on those writes.

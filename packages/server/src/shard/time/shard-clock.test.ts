@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ShardClock } from './shard-clock.js';
 
 const GRACE_MS = 300;
@@ -14,9 +14,9 @@ test('shard time stops at its limit and continues from there, while key time run
   assert.deepEqual(clock.at(5_100), { shardMs: 400, keyMs: 5_100 });
 });
 
-test("a follower's times are never ahead of the leader's, however late its messages are", () => {
+test("a follower's times are never ahead of the leader's, however late its messages are", async () => {
   const step = fc.record({ ms: fc.nat(700), does: fc.constantFrom('runFor', 'send', 'deliver') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: 'large' }), (steps) => {
       const leader = newLeader();
       const follower = new ShardClock(leader.report(0), 0);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { positionsAt } from '../../service/operations/position.js';
 import { TimeMarks } from './time-marks.js';
 
@@ -35,16 +35,16 @@ function checkAll(marks: TimeMarks, times: readonly number[], isComplete: boolea
   }
 }
 
-test('a time never gets a later revision, and one that is earlier by a twentieth of the age at most', () => {
+test('a time never gets a later revision, and one that is earlier by a twentieth of the age at most', async () => {
   const property = fc.property(anyTimes, (times) => {
     const marks = new TimeMarks(state(1, 0), undefined);
     applyAll(marks, times, 2, times.length);
     checkAll(marks, times, true);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
-test('after a snapshot or a restart the marks stay true, and those of another replica fill the gap', () => {
+test('after a snapshot or a restart the marks stay true, and those of another replica fill the gap', async () => {
   const property = fc.property(anyTimes, fc.nat(), fc.nat(), fc.boolean(), (times, a, b, isRestart) => {
     const [stop = 1, resume = 1] = [a, b].map((at) => 1 + (at % times.length)).sort((x, y) => x - y);
     const other = new TimeMarks(state(1, 0), undefined);
@@ -59,7 +59,7 @@ test('after a snapshot or a restart the marks stay true, and those of another re
     marks.add(other.all());
     checkAll(marks, times, true);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 test('a week of writes has few marks, and compaction leaves one of what it deleted', () => {

@@ -296,7 +296,7 @@ class ByteReader {
 
   /** The next bytes in pieces; fewer only at the end. */
   async *take(count: number): AsyncGenerator<Uint8Array> {
-    for (let left = count; left > 0 && (await this.peek(1)).length > 0; ) {
+    for (let left = count; left > 0 && (await this.peek(1)).length > 0;) {
       const piece = this.#rest.subarray(0, Math.min(left, this.#rest.length));
       this.#rest = this.#rest.subarray(piece.length);
       this.position += piece.length;

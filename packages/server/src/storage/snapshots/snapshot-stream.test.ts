@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
@@ -267,7 +267,7 @@ test('random bytes, and sections with a valid checksum and any content, are refu
   const any = isRefused('SNAPSHOT_DAMAGED', 'SNAPSHOT_INCOMPLETE', 'SNAPSHOT_NEWER_FORMAT', 'SNAPSHOT_OTHER_SHARD');
   const section = fc.tuple(fc.integer({ min: 0, max: 4 }), fc.uint8Array({ maxLength: 120 }));
   await fc.assert(
-    fc.asyncProperty(fc.array(section, { maxLength: 4 }), fc.uint8Array({ maxLength: 60 }), async (sections, noise) => {
+    fc.property(fc.array(section, { maxLength: 4 }), fc.uint8Array({ maxLength: 60 }), async (sections, noise) => {
       await assert.rejects(verifySnapshot(stream(noise), 1), any);
       await assert.rejects(verifySnapshot(stream(magic, noise), 1), any);
       let crc = 0;

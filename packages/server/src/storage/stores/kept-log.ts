@@ -55,7 +55,7 @@ export async function readKeptLog(disk: Disk, shardPath: string): Promise<KeptLo
   requireFormat(path, readU32(bytes, 0), FORMAT);
   const logStart = { index: readU64(bytes, 4), term: readU64(bytes, 12) };
   const entries: Entry[] = [];
-  for (let at = HEAD_BYTES; at < end; ) {
+  for (let at = HEAD_BYTES; at < end;) {
     const type = types[bytes[at + 8] ?? -1];
     const next = at + ENTRY_HEAD_BYTES + readU32(bytes, at + 9);
     if (type === undefined || next > end) throw new ChecksummedFileError(path, 'has an invalid entry');

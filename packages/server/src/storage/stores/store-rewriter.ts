@@ -149,7 +149,7 @@ export class StoreRewriter {
     if (install === undefined) return;
     try {
       const copy = await gate.run(() => Promise.resolve(store.beginCopy(install.store, sliceRows)));
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         if (this.#isClosed) return;
         if (clock.nowMs() - startedMs > rewriteMsMax) throw new Error('shrinking could not keep up with new writes');
         onCopied(install.store.sizeBytes());

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { RECORD_TYPE, readRecord } from './record.js';
 import { type RecoveredLog, recoverLog } from './recover.js';
@@ -287,7 +287,7 @@ test('random bytes in any part of a log, and records with huge lengths, end in a
     bytes: fc.uint8Array({ minLength: 1, maxLength: 200 }),
   });
   await fc.assert(
-    fc.asyncProperty(noise, async ({ number, at, bytes }) => {
+    fc.property(noise, async ({ number, at, bytes }) => {
       const path = segmentPath(WAL_DIR, number);
       const content = (await log.disk.readFile(path)).slice();
       content.set(bytes.subarray(0, length - at), at);

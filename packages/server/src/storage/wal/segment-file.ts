@@ -71,7 +71,7 @@ export async function createSegment(
   const file = await disk.open(temporary, 'create');
   try {
     const zeros = new Uint8Array(Math.min(LATE_PIECE_BYTES, bytes));
-    for (let at = 0; at < bytes; ) {
+    for (let at = 0; at < bytes;) {
       const pieces = Math.max(1, Math.ceil((dueBytes() - at) / PIECE_BYTES));
       const piece = zeros.subarray(0, Math.min(pieces * PIECE_BYTES, bytes - at));
       await file.write(at, piece);

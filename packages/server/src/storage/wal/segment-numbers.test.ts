@@ -13,7 +13,7 @@ async function beginLogAt(disk: Disk, number: number): Promise<void> {
   await young.wal.close();
   const first = { number: 1, path: segmentPath(WAL_DIR, 1), bytes: 4096 };
   const records = Buffer.from(await new SegmentReader(young.disk).read(first)).subarray(SEGMENT_HEADER_BYTES);
-  for (let at = 0, crc = 0; records.readUInt32LE(at + 8) === 1; ) {
+  for (let at = 0, crc = 0; records.readUInt32LE(at + 8) === 1;) {
     const end =
       at + RECORD_HEADER_BYTES + Math.ceil(records.readUInt32LE(at + 4) / RECORD_ALIGNMENT) * RECORD_ALIGNMENT;
     records.writeUInt32LE(number >>> 0, at + 8);

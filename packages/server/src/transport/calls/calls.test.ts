@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Log } from '../../env/env.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
@@ -220,7 +220,7 @@ test('callers that are slow, silent or invalid are disconnected, and do not affe
   assert.equal((await passed(cluster, call(cluster, 'y'))).outcome, 'y:');
 });
 
-test('the frames of a call, changed, cut or random, end in a value or a ProtocolError', () => {
+test('the frames of a call, changed, cut or random, end in a value or a ProtocolError', async () => {
   const decoders = [
     { whole: encodeCall('join').subarray(FRAME_HEADER_BYTES), decode: decodeCall },
     {
@@ -244,7 +244,7 @@ test('the frames of a call, changed, cut or random, end in a value or a Protocol
         survives(() => decode(bad));
       }
     }
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), (noise) => survives(() => decode(noise))));
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), (noise) => survives(() => decode(noise))));
     assert.ok(decode(Buffer.concat([whole, Uint8Array.of(7)])), 'a later version may append');
   }
 });

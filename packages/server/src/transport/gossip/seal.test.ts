@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { StreamMessage } from '@kvorum/core/swim/message.js';
 import { encodeStreamMessage } from '@kvorum/core/swim/wire/stream-message.js';
 import { GossipWireError } from '@kvorum/core/swim/wire/wire-error.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { KeyRing } from './key-ring.js';
 import { SealError } from './refusal.js';
@@ -90,7 +90,7 @@ function outcomeOf(opener: StreamOpener, bytes: Uint8Array): 'message' | 'more' 
   }
 }
 
-test('random bytes on a port end in a SealError or a GossipWireError', () => {
+test('random bytes on a port end in a SealError or a GossipWireError', async () => {
   const seals = [
     makeSeal(),
     makeSeal([], { label: 'a' }),
@@ -98,7 +98,7 @@ test('random bytes on a port end in a SealError or a GossipWireError', () => {
     makeSeal([key(1)], { verifyIncoming: false }),
   ];
   const first = fc.constantFrom(0, 1, 6, 8, 9, 10, 244);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...seals), first, fc.uint8Array({ maxLength: 80 }), (seal, type, noise) => {
       const bytes = Uint8Array.from([type, ...noise]);
       outcomeOf(new StreamOpener(seal, true), bytes);
