@@ -33,10 +33,12 @@ const keyv = new Keyv({ store: adapter, namespace: 'a' });
 const storage = createStorage({ driver });
 await keyv.set('b', { c: [1] });
 await storage.setItem('b', { c: [2] });
-try {
-  new Keyv({ store: adapter, namespace: 'other' });
-} catch (error) {
-  console.log(String(error).split(',')[0]);
+for (const options of [{ namespace: 'other' }, {}]) {
+  try {
+    new Keyv({ store: adapter, ...options });
+  } catch (error) {
+    console.log(String(error).split(',')[0]);
+  }
 }
 const cookie = new session.Cookie();
 await new Promise((resolve) => store.set('b', { cookie }, resolve));
@@ -129,7 +131,7 @@ test('adapters with their libraries', { skip }, async (t) => {
     assert.equal(compiled.output, '');
     const { output } = await run(process.execPath, [join(application, 'typed.js'), address]);
     const refusal = 'ClientError: another Keyv uses this store with the namespace a';
-    assert.equal(output, `${refusal}\n[{"c":[1]},{"c":[2]},true]\n`);
+    assert.equal(output, `${refusal}\n${refusal}\n[{"c":[1]},{"c":[2]},true]\n`);
   });
 
   for (const major of OLDER_KEYV) {

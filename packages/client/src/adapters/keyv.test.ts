@@ -161,6 +161,32 @@ test('a second Keyv with another namespace is refused, but not a new name', asyn
   assert.ok(new Keyv(store, 'people'));
 });
 
+/** Since 6.3, Keyv reads the namespace if it has none. */
+class Keyv63 extends EventEmitter {
+  readonly namespace: string | undefined;
+
+  constructor(store: KeyvKvorum, namespace: string | undefined) {
+    super();
+    assert.ok(store.capabilities.compatible);
+    store.on('error', (error) => this.emit('error', error));
+    if (namespace !== undefined) store.namespace = namespace;
+    this.namespace = namespace ?? store.namespace;
+  }
+}
+
+test('two of Keyv 6.3 share a store only with the same namespace, or if neither has one', async (t) => {
+  const kv = await memoryKv(t);
+  for (const first of [undefined, 'a']) {
+    for (const second of [undefined, 'a', 'b']) {
+      const store = new KeyvKvorum(kv);
+      assert.ok(new Keyv63(store, first));
+      if (first === second) assert.ok(new Keyv63(store, second));
+      else assert.throws(() => new Keyv63(store, second), /a KeyvKvorum for each Keyv/);
+      assert.equal(store.namespace, first);
+    }
+  }
+});
+
 for (const [code, bytes] of [
   ['REQUEST_TOO_LARGE', 2_000_000],
   ['NO_SPACE', 1_200_000],

@@ -38,6 +38,7 @@ const methods = {
   ...{ get: async, getMany: async, has: async, hasMany: async, set: async, setMany: async },
   ...{ delete: async, deleteMany: async, clear: async, disconnect: async, iterator: async },
 };
+const capabilities = { compatible: true, store: 'keyvStorage', expires: true, methods } as const;
 
 /**
  * A storage adapter for Keyv 4, 5 and 6. It stores only text. Keyv 4 and 5 add the namespace to each key themselves, so
@@ -53,10 +54,10 @@ export class KeyvKvorum extends EventEmitter {
   readonly #opts = { dialect: 'redis' };
   #isBefore6 = false;
   #namespace: string | undefined = undefined;
-  /** How many listeners passed errors on when the namespace was last set. */
+  /** How many listeners passed errors on when a Keyv last joined. */
   #forwarders = 0;
-  /** Read by Keyv 6. `expires` makes Keyv pass an expiry time to `set` instead of a time to live. */
-  readonly capabilities = { compatible: true, store: 'keyvStorage', expires: true, methods } as const;
+  /** A Keyv 6 is being created, and has neither set nor read the namespace yet. */
+  #isJoining = false;
 
   /**
    * @param kv a client, a node, or a target for `connect()`; `disconnect()` closes only a connection that was opened
@@ -71,19 +72,20 @@ export class KeyvKvorum extends EventEmitter {
 
   /** Set by Keyv. Namespaces do not share keys. A store has only one, so a second Keyv with another is refused. */
   get namespace(): string | undefined {
+    // A new Keyv 6 without a namespace reads it instead of setting it.
+    if (this.#isJoining) this.#join(undefined);
     return this.#namespace;
   }
 
   set namespace(name: string | undefined) {
-    // A new Keyv shows itself only by the listener that passes errors on to it, which it adds first.
-    const forwarders = this.listeners('error').filter((listener) => String(listener).includes('this.emit('));
-    const added = this.#forwarders === 0 ? undefined : forwarders[this.#forwarders];
-    if (added !== undefined && name !== this.#namespace) {
-      this.off('error', added);
-      const message = `another Keyv uses this store with the namespace ${this.#namespace}, and the two would clear each other; create a KeyvKvorum for each Keyv`;
-      throw invalidArgument('namespace', message);
-    }
-    [this.#namespace, this.#forwarders] = [name, forwarders.length];
+    this.#join(name);
+    this.#namespace = name;
+  }
+
+  /** Each new Keyv 6 reads this first. `expires` makes it pass an expiry time to `set` instead of a time to live. */
+  get capabilities(): typeof capabilities {
+    this.#isJoining = true;
+    return capabilities;
   }
 
   /** Only Keyv 4 and 5 read this, before any call. They support `iterator()` only for dialects that they know. */
@@ -174,6 +176,20 @@ export class KeyvKvorum extends EventEmitter {
 
   override rawListeners(event: string | symbol): Listener[] {
     return super.rawListeners(event) as Listener[];
+  }
+
+  /** A new Keyv shows itself only by the listener that passes errors on to it, which it has added by now. */
+  #join(name: string | undefined): void {
+    this.#isJoining = false;
+    const forwarders = this.listeners('error').filter((listener) => String(listener).includes('this.emit('));
+    const added = this.#forwarders === 0 ? undefined : forwarders[this.#forwarders];
+    if (added !== undefined && name !== this.#namespace) {
+      this.off('error', added);
+      const used = this.#namespace === undefined ? 'without a namespace' : `with the namespace ${this.#namespace}`;
+      const message = `another Keyv uses this store ${used}, and the two would clear each other; create a KeyvKvorum for each Keyv`;
+      throw invalidArgument('namespace', message);
+    }
+    this.#forwarders = forwarders.length;
   }
 
   /** Colons are escaped, so that no namespace is a prefix of another. */
