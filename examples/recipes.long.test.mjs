@@ -37,7 +37,7 @@ test('live configuration: processes get changes, and report invalid ones', async
   await node.set('shop/maxItems', 'many');
   assert.equal(
     await nextError(),
-    'shop/maxItems is "many"; allowed: a number. The value is ignored; this program still uses 20, but one that starts now may use the default, 10',
+    'shop/maxItems is "many"; allowed: a number. The value is ignored; this program still uses 20',
   );
 });
 

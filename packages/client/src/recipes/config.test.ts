@@ -61,7 +61,7 @@ test('what is read and what can be set, by default and with `shallow`', async (t
   for (const [preset, value, ...validity] of cases) {
     for (const [at, isValid] of validity.entries()) {
       await kv.json.set('app/a', value);
-      const config = await kv.config('app/', { a: preset }, { shallow: at === 1, onInvalid });
+      const config = await kv.config('app/', { a: preset }, { shallow: at === 1, onInvalid, ifInvalid: 'default' });
       assert.deepEqual(config.values.a, isValid ? value : preset, JSON.stringify([preset, value, at]));
       if (isValid) await config.set('a', value);
       else assert.equal((await failure(config.set('a', value))).field, 'value');
@@ -109,20 +109,24 @@ test('with a schema, set() removes an entry of a map, but a required field gets 
   for (const { values } of [config, await open()]) assert.deepEqual(values, { map: { a: 2 }, pair: { a: 2, b: 1 } });
 });
 
-test('after an invalid value a running program and a new one differ, and the warning says so', async (t) => {
+test('after an invalid value, a running program keeps its own, and a new one starts only if it accepts the default', async (t) => {
   const { kv, warnings, onInvalid } = await setUp(t);
-  const open = () => kv.config('app/', { max: 10, turn: 0 }, { onInvalid });
+  const open = (options = {}) => kv.prefix('{a}').config('app/', { max: 10, turn: 0 }, { onInvalid, ...options });
   const running = await open();
   await running.set('max', 20);
-  await kv.set('app/max', 'many');
+  await kv.set('{a}app/max', 'many');
   await caughtUp(running);
-  const started = await open();
+  const problem = 'app/max is "many"; allowed: a number.';
+  const message = `${problem} Store a valid value with: kvorum put '{a}app/max' VALUE. To start with the default instead, pass ifInvalid: 'default'`;
+  await assert.rejects(open(), { code: 'INVALID_ARGUMENT', message });
+  await assert.rejects(open({ ifInvalid: 'defaults' }), /ifInvalid is "defaults"; allowed: 'reject' or 'default'/);
+  const started = await open({ ifInvalid: 'default' });
   assert.deepEqual([running.values.max, started.values.max], [20, 10]);
-  const ignored = 'app/max is "many"; allowed: a number. The value is ignored; this program still uses';
-  assert.deepEqual(warnings, [`${ignored} 20, but one that starts now may use the default, 10`, `${ignored} 10`]);
+  const ignored = `${problem} The value is ignored; this program still uses`;
+  assert.deepEqual(warnings, [`${ignored} 20`, `${ignored} 10`]);
   await started.set('max', 30);
   await caughtUp(running);
-  assert.deepEqual([running.values.max, started.values.max], [30, 30]);
+  assert.deepEqual([running.values.max, started.values.max, (await open()).values.max], [30, 30, 30]);
 });
 
 test('calls of set() that do not wait for each other are sent in order', async (t) => {
@@ -163,7 +167,8 @@ const schemas = {
 for (const [library, schema] of Object.entries(schemas)) {
   test(`a schema of ${library} checks stored values, new values and the defaults`, async (t) => {
     const { kv, warnings, onInvalid } = await setUp(t);
-    const open = (max: number) => kv.config('app/', { retry: { max, ms: 100 } }, { schema, onInvalid });
+    const open = (max: number) =>
+      kv.config('app/', { retry: { max, ms: 100 } }, { schema, onInvalid, ifInvalid: 'default' });
     await kv.set('app/retry', '{"max":0}');
     const config = await open(3);
     assert.deepEqual(
@@ -213,7 +218,7 @@ test('a rule between settings holds, blocks no other setting, and ends the same 
   const schema = z
     .object({ min: z.number(), max: z.number(), turn: z.number() })
     .refine(({ min, max }) => min <= max, 'min is above max');
-  const open = () => kv.config('app/', { min: 1, max: 10, turn: 0 }, { schema, onInvalid });
+  const open = () => kv.config('app/', { min: 1, max: 10, turn: 0 }, { schema, onInvalid, ifInvalid: 'default' });
   const running = await open();
   await kv.set('app/min', '20');
   await running.set('turn', 1);
@@ -254,7 +259,7 @@ test('a schema that throws makes one value invalid, and settings that it leaves 
   const schema = z.object({ id: z.string().transform((text) => BigInt(text)) });
   const defaults = { id: '1', max: 1 };
   await Promise.all([kv.set('app/id', 'x'), kv.set('app/max', 'true')]);
-  const config = await kv.config('app/', defaults, { schema, onInvalid });
+  const config = await kv.config('app/', defaults, { schema, onInvalid, ifInvalid: 'default' });
   assert.deepEqual(config.values, { id: 1n, max: 1 });
   assert.deepEqual(warnings, [
     'the change of app/id is not valid: the schema threw SyntaxError: Cannot convert x to a BigInt. The value is ignored; this program still uses a value of type bigint',

@@ -1,6 +1,7 @@
 /** Live configuration: settings that all programs of a cluster share. */
 import { removedFieldsKey } from '@kvorum/protocol/internal/recipe-keys.js';
-import { checkOptions } from '../base/call-options-check.js';
+import { toText } from '../base/bytes.js';
+import { checkOptions, shownOption } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { traceMethods } from '../base/spans.js';
@@ -23,6 +24,11 @@ export interface ConfigOptions {
    * settings concerned then keep their old values. Default: `console.warn`.
    */
   readonly onInvalid?: ((message: string) => void) | undefined;
+  /**
+   * What `config` does if a stored value is invalid when it starts. It rejects with INVALID_ARGUMENT, unless this is
+   * `'default'`: the setting then has its default, and `onInvalid` is called. Default `'reject'`.
+   */
+  readonly ifInvalid?: 'reject' | 'default' | undefined;
   /**
    * Takes each value as it is stored: missing fields get no default, and only the type of the whole value is checked.
    * Default false.
@@ -47,7 +53,7 @@ export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]:
   ? 0
   : never];
 
-const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema', 'shallow']);
+const optionNames: ReadonlySet<string> = new Set(['ifInvalid', 'onInvalid', 'schema', 'shallow']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
 /** After a denial. Only an operator can end that, but the settings must not stay old for ever. */
@@ -56,6 +62,7 @@ const DENIED_AGAIN_MS = 30_000;
 const lastingCodes: ReadonlySet<string> = new Set(['KEYSPACE_NOT_FOUND', 'CROSS_SLOT']);
 
 type Position = Pick<LiveKeys, 'revision' | 'history'>;
+type Refusal = readonly [name: string, problem: string];
 
 interface ConfigParts {
   readonly deps: RecipeDeps;
@@ -151,10 +158,25 @@ export class Config<Values extends object, Input extends object = Values> {
   }
 
   /** Resolves once `values` is up to date, and follows changes from then on. For {@link openConfig}. @internal */
-  async start(): Promise<void> {
+  async start(mayIgnore: boolean): Promise<void> {
     const changes = this.#changes();
-    await this.#take((await changes.next()).value);
+    const refused = await this.#take((await changes.next()).value);
+    const [first] = refused;
+    if (first !== undefined && !mayIgnore) {
+      this.close();
+      throw this.#cannotStart(...first);
+    }
+    this.#warn(refused);
     void this.#follow(changes);
+  }
+
+  #cannotStart(name: string, problem: string): ClientError {
+    const { keyspace, prefix } = this.#deps;
+    const key = toText(prefix.key(this.#prefix + name));
+    const word = /^[\w./:-]+$/.test(key) ? key : `'${key.replaceAll("'", `'"'"'`)}'`;
+    const command = `kvorum put ${word} VALUE${keyspace === 'default' ? '' : ` --keyspace ${keyspace}`}`;
+    const advice = `Store a valid value with: ${command}. To start with the default instead, pass ifInvalid: 'default'`;
+    return invalidArgument('value', `${problem}. ${advice}`);
   }
 
   /** Uses the second key only if it must, and a grant on the setting's own key is enough to change its value. */
@@ -186,7 +208,7 @@ export class Config<Values extends object, Input extends object = Values> {
   /** Never rejects. */
   async #follow(changes: AsyncIterable<LiveKeys>): Promise<void> {
     try {
-      for await (const change of changes) await this.#take(change);
+      for await (const change of changes) this.#warn(await this.#take(change));
     } catch (error) {
       // This config or the client was closed.
       if (error instanceof ClientError && error.code === 'CANCELLED') return this.close();
@@ -206,21 +228,31 @@ export class Config<Values extends object, Input extends object = Values> {
     void Promise.resolve(text).then(this.#onInvalid);
   }
 
-  /** The next changes are read only after this has resolved, so a slow schema cannot reorder them. */
-  async #take({ rows, revision, history }: LiveKeys): Promise<void> {
+  /**
+   * The next changes are read only after this has resolved, so a slow schema cannot reorder them.
+   * @returns the name and the problem of each changed setting that is invalid
+   */
+  async #take({ rows, revision, history }: LiveKeys): Promise<readonly Refusal[]> {
     const names = [...this.#initial.values.keys()];
     const stored = new Map(names.map((name) => [name, storedAt(rows, this.#prefix + name)]));
     const written = names.filter((name) => !isSame(stored.get(name), this.#stored.get(name)));
     const decision = written.length === 0 ? undefined : await this.#rules.decide(this.#settings, stored);
-    if (this.#closed.signal.aborted) return;
+    if (this.#closed.signal.aborted) return [];
     this.#stored = stored;
     this.#reportedCode = undefined;
     if (decision !== undefined) this.#change(decision.settings);
     this.#position = { revision, history };
     this.#wake();
-    for (const name of written) {
+    return written.flatMap((name) => {
       const problem = decision?.refused.get(name);
-      if (problem !== undefined) this.#onInvalid(`${problem}. The value is ignored; ${this.#whatIsUsed(name)}`);
+      return problem === undefined ? [] : [[name, problem] as const];
+    });
+  }
+
+  #warn(refused: readonly Refusal[]): void {
+    for (const [name, problem] of refused) {
+      const used = show(this.#settings.values.get(name));
+      this.#onInvalid(`${problem}. The value is ignored; this program still uses ${used}`);
     }
   }
 
@@ -236,13 +268,6 @@ export class Config<Values extends object, Input extends object = Values> {
       // Run separately, so that an error in one listener affects nothing else.
       for (const listener of this.#listeners) void Promise.resolve(change).then(listener);
     }
-  }
-
-  /** A program that starts later has never seen the last valid value. */
-  #whatIsUsed(name: string): string {
-    const [value, preset] = [this.#settings.values.get(name), this.#initial.values.get(name)];
-    const own = `this program still uses ${show(value)}`;
-    return isSame(value, preset) ? own : `${own}, but one that starts now may use the default, ${show(preset)}`;
   }
 
   /** A write of an earlier history may never be seen, so nothing waits for it. */
@@ -264,12 +289,14 @@ export async function openConfig<Values extends object, Input extends object>(
   options: ConfigOptions & { readonly schema?: StandardSchema<Input, Values> },
 ): Promise<Config<Values, Input>> {
   checkOptions(options, optionNames);
-  const { schema, shallow = false, onInvalid = (message) => console.warn(message) } = options;
+  const { schema, shallow = false, ifInvalid = 'reject', onInvalid = (message) => console.warn(message) } = options;
   if (typeof onInvalid !== 'function')
     throw invalidArgument('onInvalid', `onInvalid is of type ${typeof onInvalid}; allowed: a function`);
+  if (ifInvalid !== 'reject' && ifInvalid !== 'default')
+    throw invalidArgument('ifInvalid', `ifInvalid is ${shownOption(ifInvalid)}; allowed: 'reject' or 'default'`);
   const rules = new ConfigRules(prefix, defaults, schema, shallow);
   const config = new Config<Values, Input>({ deps, prefix, rules, initial: await rules.initial(), onInvalid });
-  await config.start();
+  await config.start(ifInvalid === 'default');
   return config;
 }
 
