@@ -152,7 +152,7 @@ test('Redis: an almost full one keeps its keys, and notes say why keys may be mi
   ]);
   const ask = (...words) => spawnSync('redis-cli', ['-p', port, ...words], { encoding: 'utf8' }).stdout.trim();
   const read = async (at, ...flags) =>
-    JSON.parse((await importing([`redis://${at}`, '--dry-run', '--json', ...flags])).out);
+    JSON.parse((await importing([`valkey://${at}`, '--dry-run', '--json', ...flags])).out);
   ask('eval', "for n=1,200 do redis.call('set',n,string.rep('x',50000)) end", 0);
   const used = Number(/used_memory:(\d+)/.exec(ask('info'))[1]);
   ask('config', 'set', 'maxmemory', used + 1_000_000);

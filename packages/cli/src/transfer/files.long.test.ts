@@ -165,6 +165,14 @@ const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
   ['key,value\na,1\nb,"2\nc,3\n', /line 3: a closing double quote is missing/],
   ['key,value\na,"1\nb,"2"\n', /line 2: a double quote is in the middle/],
   ['key,value,ttl\na,1,60\n', /line 2: the ttl 60 has no unit\n.*--ttl-unit s/],
+  [
+    '[{"key":"a","value":"","base64":true,"expiration_ttl":"60"}]',
+    /line 1: expiration_ttl must be a number of seconds/,
+  ],
+  [
+    '[{"key":"a","value":"","base64":true,"expiration":1900000000000}]',
+    /line 1: expiration must be a number of seconds/,
+  ],
   ['key,value,ttl\na,1,soon\n', /line 2: the ttl "soon" is invalid/],
   ['key,value,ttl\na,1,40000d\n', /line 2: .* more than 100 years/],
   ['id,name\n1,Ann\n2,Bo\n1,Cy\n', /line 4: the key "1" is also in line 2\n.*--keep-last/, '--key-column', 'id'],
@@ -243,4 +251,20 @@ test('files give their keys, or a message that names the cause and no key at all
     'note: the row "Total" is taken as a key; if it is a sum, remove it',
     '',
   ]);
+});
+
+test("a bulk file of Cloudflare keeps its keys' expiry, and the fields that are left out are named", async () => {
+  await using node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const expiration = Math.round(Date.now() / 1_000) + 7_200;
+  const stdin = JSON.stringify([
+    { key: 'a', value: 'MQ==', base64: true, expiration_ttl: 3_600, expiration },
+    { key: 'b', value: 'abcd', base64: false, expiration, metadata: {} },
+    { key: 'c', value: 'Mw==', base64: true, expiration: null },
+    { key: 'd', value: '', base64: true, expiration: 1 },
+  ]);
+  const { err } = await run(['import', '-', '-e', node.clientAddress ?? ''], { stdin });
+  assert.equal(err, 'note: the field "metadata" is not imported\n');
+  const rows = await Promise.all(['a', 'b', 'c', 'd'].map((key) => node.get(key)));
+  const shown = rows.map((row) => row && `${row.text()} ${Math.round((row.ttlMs ?? 0) / 3_600_000)}h`);
+  assert.deepEqual(shown, ['1 1h', 'abcd 2h', '3 0h', undefined]);
 });

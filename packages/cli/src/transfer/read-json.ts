@@ -91,6 +91,15 @@ export async function* readJsonObject(text: AsyncIterable<string>): Entries {
   }
 }
 
+/** The fields of Consul's export and HTTP API, and those of Cloudflare's bulk files that are imported. */
+const ITEM_FIELDS: ReadonlySet<string> = new Set([
+  ...['key', 'value', 'flags', 'namespace', 'partition'],
+  ...['Key', 'Value', 'Flags', 'Namespace', 'Partition', 'LockIndex', 'CreateIndex', 'ModifyIndex', 'Session'],
+  ...['base64', 'expiration', 'expiration_ttl'],
+]);
+/** A larger number is a time in milliseconds. */
+const SECONDS_MAX = 1e11;
+
 /** @param isCertain the user has named the format, so `flags` need not show that the values are base64 */
 export async function* readConsul(text: AsyncIterable<string>, isCertain: boolean, note: Report['note']): Entries {
   for await (const members of membersOf(text, '[', ']')) {
@@ -98,21 +107,35 @@ export async function* readConsul(text: AsyncIterable<string>, isCertain: boolea
       const parsed = parseJson(json);
       if (parsed === undefined) throw invalid(json, line);
       // Consul's HTTP API has capitals, and null for an empty value.
-      const { Key, key = Key, Value, value = Value, Flags, flags = Flags } = isObject(parsed) ? parsed : {};
+      const item = isObject(parsed) ? parsed : {};
+      const { Key, key = Key, Value, value = Value, Flags, flags = Flags, base64 } = item;
       if (typeof key !== 'string' || (typeof value !== 'string' && value !== null))
         throw badInput(
           line,
           'an array must be from consul kv export, with a key and a value as text in each item',
           RECORDS_HINT,
         );
-      if (flags === undefined && !isCertain) {
+      if (flags === undefined && typeof base64 !== 'boolean' && !isCertain) {
         const hint = `${LINES_HINT}\nIf they are base64, as in an export of Consul: --format consul`;
         throw badInput(line, 'the values of this array may be text or base64', hint);
       }
       if (flags !== undefined && flags !== 0) note("Consul's flags are not imported");
-      return { key: fromText(key, line), value: fromBase64(value ?? '', line), line };
+      for (const name of Object.keys(item))
+        if (!ITEM_FIELDS.has(name)) note(`the field ${shown(name)} is not imported`);
+      const bytes = (base64 === false ? fromText : fromBase64)(value ?? '', line);
+      return { key: fromText(key, line), value: bytes, expiresAtMs: expiryOf(item, line), line };
     });
   }
+}
+
+/** Cloudflare counts in seconds, and prefers the time to live. */
+function expiryOf(item: Readonly<Record<string, unknown>>, line: number): number | undefined {
+  const name = ['expiration_ttl', 'expiration'].find((field) => (item[field] ?? undefined) !== undefined);
+  if (name === undefined) return undefined;
+  const seconds = item[name];
+  if (typeof seconds !== 'number' || seconds <= 0 || seconds > SECONDS_MAX)
+    throw badInput(line, `${name} must be a number of seconds above 0, without quotes`);
+  return Math.round(seconds * 1_000) + (name === 'expiration' ? 0 : Date.now());
 }
 
 interface Member {

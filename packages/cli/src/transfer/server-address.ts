@@ -53,7 +53,7 @@ export function readServer(text: string, flags: ServerFlags, env: Variables): So
   const lacksScheme = /(^|@)[\w.-]+:\d+(\/\d*)?$|:.*@[\w.-]+$/.test(text) && !existsSync(text);
   if (!/^[a-z][\w+-]+:\//i.test(text) && !lacksScheme) return undefined;
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  const [, scheme, secure] = /^(etcd|redis)(s?):$/.exec(url?.protocol ?? '') ?? [];
+  const [, scheme, secure] = /^(etcd|redis|valkey)(s?):$/.exec(url?.protocol ?? '') ?? [];
   const kind = scheme === 'etcd' ? 'etcd' : 'redis';
   const path = kind === 'etcd' ? /^\/?$/ : /^(\/\d*)?$/;
   if (
