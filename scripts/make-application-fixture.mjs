@@ -69,7 +69,7 @@ async function writeAll(kv) {
   await queue.add('delayed', { delay: LASTING_MS });
   await (await queue.take()).bury('it failed');
   await (await queue.take()).retry();
-  await kvorumStore({ Store: EventEmitter }, kv, { ttl: LASTING_MS }).set('id', { cookie: {}, user: 'ann' });
+  await kvorumStore({ Store: EventEmitter }, kv, { ttl: `${LASTING_MS}ms` }).set('id', { cookie: {}, user: 'ann' });
   const limits = new KvorumRateLimitStore(kv);
   limits.init({ windowMs: LASTING_MS });
   await limits.increment('ann');

@@ -127,7 +127,7 @@ const withOptions: Record<string, Call | Row> = {
   'job.retry': ({ job }, given) => job.retry(given),
   'job.postpone': ({ job }, given) => job.postpone('1m', given),
   KeyvKvorum: ({ kv }, given) => new KeyvKvorum(kv, given),
-  kvorumStore: ({ kv }, given) => kvorumStore({ Store: EventEmitter }, kv, given),
+  kvorumStore: { run: ({ kv }, given) => kvorumStore({ Store: EventEmitter }, kv, given), takes: { ttl: [undefined] } },
   KvorumRateLimitStore: ({ kv }, given) => new KvorumRateLimitStore(kv, given),
 };
 
@@ -269,7 +269,6 @@ const withTime: Record<string, Call> = {
   olderThan: ({ queue }, olderThan) => queue.deleteDeadLetters({ olderThan }),
   Keyv: ({ keyv }, ttl) => keyv.set('a', '1', ttl),
   unstorage: ({ driver }, ttl) => driver.setItem('a', '1', { ttl }),
-  sessions: ({ kv }, ttl) => kvorumStore({ Store: EventEmitter }, kv, { ttl }).set('a', { cookie: {} }),
 };
 
 for (const [name, call] of Object.entries(withTime)) {
@@ -281,3 +280,18 @@ for (const [name, call] of Object.entries(withTime)) {
       assert.equal(await refusalOf(t, call, given), undefined);
   });
 }
+
+test('a number that is given as text is shown in quotes', async (t) => {
+  const calls: Call[] = [
+    ({ kv }, limit) => kv.lock('a', { limit }),
+    ({ kv }, limit) => kv.list({ limit }).toArray(),
+    ({ kv }, limit) => kv.rateLimit('a', { limit, per: '1m' }),
+    ({ kv }, by) => kv.increment('a', { by }),
+    ({ kv }, revision) => kv.get('a', { revision }),
+    ({ queue }, concurrency) => queue.work(() => 1, { concurrency }),
+    ({ queue }, priority) => queue.add(1, { priority }),
+    ({ queue }, attempts) => queue.add(1, { attempts }),
+    ({ queue }, limit) => queue.list('waiting', { limit }),
+  ];
+  for (const call of calls) assert.match((await refusalOf(t, call, '5')) ?? '', / is "5"; allowed/, String(call));
+});

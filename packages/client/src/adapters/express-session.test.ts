@@ -381,3 +381,9 @@ test('a slow request does not bring back a session that another process has ende
     }
   }
 });
+
+test('a ttl without a unit is refused, because other stores read it as seconds', async (t) => {
+  const kv = await memoryKv(t);
+  for (const ttl of [86_400, '86400', ' 60 ', 0, Date.now()])
+    assert.throws(() => kvorumStore(session, kv, { ttl: ttl as string }), /add the unit, as in '1d' or '86400s'$/);
+});

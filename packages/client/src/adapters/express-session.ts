@@ -6,10 +6,10 @@
  */
 import { EventEmitter } from 'node:events';
 import { callbackify, isDeepStrictEqual } from 'node:util';
-import { checkOptions } from '../base/call-options-check.js';
+import { checkOptions, shownOption } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { encodeJson } from '../base/json-value.js';
-import type { Duration } from '../base/quantity.js';
+import { type Duration, readNumber } from '../base/quantity.js';
 import { durationMs } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 import { checkPrefix, keysOf, type KvOrTarget, lifetimeOf, setFor, type Write } from './keys-of.js';
@@ -17,8 +17,8 @@ import { checkPrefix, keysOf, type KvOrTarget, lifetimeOf, setFor, type Write } 
 export interface KvorumStoreOptions {
   /** The prefix of all keys. Default `session/`. */
   readonly prefix?: string | undefined;
-  /** How long a session lives if its cookie has no expiry time. Default `'1d'`. */
-  readonly ttl?: Duration | undefined;
+  /** How long a session lives if its cookie has no expiry time. It needs a unit. Default `'1d'`. */
+  readonly ttl?: Exclude<Duration, number> | undefined;
 }
 
 /** The part of a session that the store reads. */
@@ -100,7 +100,7 @@ export function kvorumStore<Store extends object>(
     );
   }
   checkOptions(options, optionNames);
-  const ttlMs = durationMs('ttl', options.ttl ?? '1d');
+  const ttlMs = ttlMsOf(options.ttl ?? '1d');
   const prefix = checkPrefix(options.prefix ?? 'session/');
   const { kv, close } = keysOf(given);
   const sessions = new Sessions(kv, prefix, ttlMs);
@@ -124,6 +124,16 @@ export function kvorumStore<Store extends object>(
   const create = base.createSession?.bind(base);
   if (create !== undefined) base.createSession = (request, data) => sessions.convert(data, () => create(request, data));
   return Object.assign(base, store);
+}
+
+/** Other stores read a number as seconds, and kvorum as milliseconds. Either guess would change how long users stay signed in. */
+function ttlMsOf(ttl: Duration): number {
+  if (typeof ttl !== 'number' && (typeof ttl !== 'string' || readNumber(ttl.trim()) === undefined))
+    return durationMs('ttl', ttl);
+  throw invalidArgument(
+    'ttl',
+    `ttl is ${shownOption(ttl)}, which could be seconds or milliseconds; add the unit, as in '1d' or '86400s'`,
+  );
 }
 
 /**

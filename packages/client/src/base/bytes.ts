@@ -1,5 +1,6 @@
 /** Keys and values as bytes. */
 import { requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
+import { shownOption } from './call-options-check.js';
 import { ClientError, invalidArgument } from './errors.js';
 
 /** A key or value. Strings are stored as UTF-8. Don't modify a byte array until the call has finished. */
@@ -101,5 +102,5 @@ export function valueBytes(value: Bytes): Uint8Array {
 /** Throws INVALID_ARGUMENT unless `value` is a revision. */
 export function checkRevision(field: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw invalidArgument(field, `${field} is ${String(value)}; allowed: an integer from 0 to 2^53 - 1`);
+  throw invalidArgument(field, `${field} is ${shownOption(value)}; allowed: an integer from 0 to 2^53 - 1`);
 }

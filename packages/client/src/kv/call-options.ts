@@ -103,7 +103,7 @@ export function readFields(options: ReadOptions, names = readNames): ReadFields 
   if (consistency === 'serializable') return { ...newest, consistency: Consistency.SERIALIZABLE, revision: asOf };
   if (typeof consistency !== 'object' || consistency === null) {
     const allowed = "'linearizable', 'serializable' or { maxStalenessMs }";
-    throw invalidArgument('consistency', `consistency is ${String(consistency)}; allowed: ${allowed}`);
+    throw invalidArgument('consistency', `consistency is ${shownOption(consistency)}; allowed: ${allowed}`);
   }
   const given = consistency.maxStalenessMs;
   const maxStalenessMs = readDuration(given) ?? Number.NaN;
@@ -165,7 +165,10 @@ export function incrementFields({
 }: IncrementOptions): Pick<IncrementRequest, 'by' | 'min' | 'max' | 'ttlMs'> {
   for (const [name, value] of Object.entries({ by, min, max })) {
     if (value === undefined || Number.isSafeInteger(value)) continue;
-    throw invalidArgument(name, `the option "${name}" is ${String(value)}; allowed: integers between -2^53 and 2^53`);
+    throw invalidArgument(
+      name,
+      `the option "${name}" is ${shownOption(value)}; allowed: integers between -2^53 and 2^53`,
+    );
   }
   if (by === 0) throw invalidArgument('by', 'the option "by" is 0, which changes nothing; to read a number, use get()');
   return { by, min, max, ttlMs: ttl === undefined ? 0 : durationMs('ttl', ttl) };

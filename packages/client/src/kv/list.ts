@@ -16,7 +16,7 @@ import {
 import type { AbortListeners } from '../base/abort-listeners.js';
 import { hasTimeForAnother } from '../base/attempt-times.js';
 import { type Bytes, copyOf } from '../base/bytes.js';
-import { checkCursor, checkOptions } from '../base/call-options-check.js';
+import { checkCursor, checkOptions, shownOption } from '../base/call-options-check.js';
 import { showCaller } from '../base/caller-line.js';
 import { Deferred } from '../base/deferred.js';
 import type { ClientDeps } from '../base/deps.js';
@@ -277,7 +277,7 @@ function firstCall(
   const { consistency, maxStalenessMs, revision } = readFields(options, listNames);
   const { limit = 0, keysOnly = false, reverse = false, lifetimes = false, cursor = '' } = options;
   if (!Number.isSafeInteger(limit) || limit < 0)
-    throw invalidArgument('limit', `limit is ${String(limit)}; allowed: a whole number`);
+    throw invalidArgument('limit', `limit is ${shownOption(limit)}; allowed: a whole number`);
   checkCursor(options.cursor, verbs.keyspace, 'revision', revision);
   const { prefix, start, end } = verbs.prefix.listRange(options);
   const request = {

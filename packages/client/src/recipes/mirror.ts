@@ -6,7 +6,7 @@
  * answers until a new one is complete.
  */
 import { type Bytes, exactText, toBytes, toText } from '../base/bytes.js';
-import { checkOptions } from '../base/call-options-check.js';
+import { checkOptions, shownOption } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
 import { Deferred } from '../base/deferred.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
@@ -269,7 +269,10 @@ export class Mirror implements Iterable<KeyValue> {
 function bytesMaxOf({ maxBytes = MIRROR_BYTES_DEFAULT }: MirrorOptions): number {
   const bytes = typeof maxBytes === 'string' ? readQuantity(maxBytes, 'bytes') : maxBytes;
   if (typeof bytes === 'number' && bytes >= 1) return bytes;
-  throw invalidArgument('maxBytes', `maxBytes is ${String(maxBytes)}; allowed: at least 1, in bytes or like '64MiB'`);
+  throw invalidArgument(
+    'maxBytes',
+    `maxBytes is ${shownOption(maxBytes)}; allowed: at least 1, in bytes or like '64MiB'`,
+  );
 }
 
 function bytesOf(row: KeyValue | undefined): number {

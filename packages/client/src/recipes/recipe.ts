@@ -2,6 +2,7 @@
 import type { AbortListeners } from '../base/abort-listeners.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientClock, ClientDeps, ClientRandom } from '../base/deps.js';
+import { shownOption } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { CallOptions } from '../kv/call-options.js';
@@ -97,7 +98,7 @@ export function checkName(name: string): string {
 /** Throws INVALID_ARGUMENT unless `count` is an integer from 1. */
 export function checkCount(name: string, count: number): number {
   if (Number.isSafeInteger(count) && count >= 1) return count;
-  throw invalidArgument(name, `${name} is ${String(count)}; allowed: a positive integer`);
+  throw invalidArgument(name, `${name} is ${shownOption(count)}; allowed: a positive integer`);
 }
 
 /** Whole milliseconds since 1970, if the client has a wall clock. */

@@ -5,7 +5,7 @@
  * one whose mark has a ttl is delayed. So each call reads them as one snapshot, at one revision.
  */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
-import { checkOptions } from '../../base/call-options-check.js';
+import { checkOptions, shownOption } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { CallOptions } from '../../kv/call-options.js';
@@ -132,7 +132,7 @@ export function checkListArguments(state: JobState, options: JobListOptions): vo
   checkOptions(options, listNames);
   const { limit = PAGE_JOBS, cursor = '' } = options;
   if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_JOBS_MAX) {
-    throw invalidArgument('limit', `limit is ${String(limit)}; allowed: an integer from 1 to ${PAGE_JOBS_MAX}`);
+    throw invalidArgument('limit', `limit is ${shownOption(limit)}; allowed: an integer from 1 to ${PAGE_JOBS_MAX}`);
   }
   if (typeof cursor !== 'string') {
     throw invalidArgument('cursor', `cursor is of type ${typeof cursor}; allowed: the cursor of the page before`);

@@ -3,6 +3,7 @@
  * checks throw INVALID_ARGUMENT, unless they say otherwise.
  */
 import { toBytes } from '../../base/bytes.js';
+import { shownOption } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import type { Duration } from '../../base/quantity.js';
 import { type CallOptions, durationMs } from '../../kv/call-options.js';
@@ -114,10 +115,9 @@ export function checkJobOptions({
   backoff,
 }: JobOptions): OwnOptions & { readonly priority: number } {
   if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-    const given = typeof priority === 'number' ? priority : `of type ${typeof priority}`;
     throw invalidArgument(
       'priority',
-      `priority is ${given}; allowed: an integer from 0 (last) to ${PRIORITY_MAX} (first)`,
+      `priority is ${shownOption(priority)}; allowed: an integer from 0 (last) to ${PRIORITY_MAX} (first)`,
     );
   }
   // The classes of Temporal have a tag. Another object is likely one of BullMQ, such as `{ type: 'exponential' }`.
