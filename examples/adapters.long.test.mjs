@@ -182,9 +182,12 @@ test('adapters with their libraries', { skip }, async (t) => {
   });
 });
 
-function assertLimited({ status, headers }) {
+function assertLimited({ status, headers }, secondsMax = 60) {
   const seconds = Number(headers.get('retry-after'));
-  assert.ok(status === 429 && seconds > 0 && seconds <= 60, `${status}, retry after ${seconds} s`);
+  assert.ok(
+    status === 429 && seconds > secondsMax - 60 && seconds <= secondsMax,
+    `${status}, retry after ${seconds} s`,
+  );
 }
 
 test('fastify: two processes share sessions and rate limits', { skip }, async (t) => {
@@ -206,6 +209,8 @@ test('fastify: two processes share sessions and rate limits', { skip }, async (t
   assert.deepEqual([await visit(`${a.url}/logout`, { ...ann }), await visit(b.url, ann)], ['bye', 'visit 1']);
   for (const { url } of [b, a]) assert.equal(await visit(`${url}/login`, {}), 'welcome');
   assertLimited(await fetch(`${b.url}/login`));
+  assertLimited(await fetch(`${a.url}/login`), 120);
+  assert.equal((await fetch(`${b.url}/login`)).status, 403);
   assert.equal((await fetch(a.url)).headers.get('x-ratelimit-remaining'), '91');
   assert.deepEqual(await a.stop(), [0, null]);
 });
@@ -223,7 +228,7 @@ test("nestjs: a job ends before its process, and the next process has the thrott
   assert.deepEqual(await node.queue('emails').counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });
   const second = await serve(t, join(project, 'dist', 'main.js'), node);
   for (const left of ['1', '0']) assert.equal((await post(second)).headers.get('x-ratelimit-remaining'), left);
-  assertLimited(await post(second));
+  assertLimited(await post(second), 600);
   await second.stop();
 });
 

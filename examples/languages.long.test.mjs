@@ -73,6 +73,8 @@ test('python: a job keeps its 64-bit number, has a result, or fails with its exc
 
 /** Follows the settings in the manual. */
 const DJANGO_SITE = `
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
 import django
 from django.conf import settings
 from django.core.cache import cache
@@ -98,6 +100,10 @@ client = Client()
 print(*[client.get(url).content.decode() for url in ["/", "/", "/login", "/", "/logout", "/"]])
 key = "a/../b ?%+"
 print(cache.add(key, 1, None), cache.add(key, 2), cache.get(key), cache.delete(key), cache.delete(key), cache.get(key, 3))
+cache.set("count", 0, 14 * 86400)
+with ThreadPoolExecutor(8) as pool:
+    counts = sorted(pool.map(lambda _: cache.incr("count"), range(80)))
+print(counts == list(range(1, 81)), asyncio.run(cache.adecr("count", 10)))
 `;
 
 test('python with its libraries', {
@@ -112,11 +118,11 @@ test('python with its libraries', {
   await t.test('django keeps its sessions for two weeks, and reports a wrong keyspace', async () => {
     const [settings] = /(?<=```python\n).*?(?=```)/s.exec(readFileSync(join(root, 'docs', 'frameworks.md'), 'utf8'));
     const visit = (address) => python(settings.replace('localhost:2379', address) + DJANGO_SITE);
-    assert.equal(await visit(node.clientAddress), '1 2 welcome 3 bye 1\nTrue False 1 True False 3\n');
+    assert.equal(await visit(node.clientAddress), '1 2 welcome 3 bye 1\nTrue False 1 True False 3\nTrue 70\n');
     const rows = await node.list({ prefix: 'django/', lifetimes: true }).toArray();
     assert.deepEqual(
       rows.map(({ expiresAtMs }) => Math.round((expiresAtMs - Date.now()) / 86_400_000)),
-      [14],
+      [14, 14],
     );
     assert.match(await visit(`${node.clientAddress}/ks/missing`), /OSError: kvorum: .*missing/);
   });

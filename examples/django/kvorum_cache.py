@@ -6,6 +6,7 @@ from urllib.error import HTTPError
 from urllib.parse import quote
 from urllib.request import Request, urlopen
 
+from asgiref.sync import sync_to_async
 from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
 
 
@@ -30,6 +31,19 @@ class KvorumCache(BaseCache):
     def delete(self, key, version=None):
         headers, _ = self._call("DELETE", key, version)
         return headers["X-Kvorum-Deleted"] == "1"
+
+    def incr(self, key, delta=1, version=None):
+        """Writes only if nobody else has since the read, and keeps the time to live."""
+        while True:
+            headers, body = self._call("GET", key, version)
+            if headers is None:
+                raise ValueError(f"Key '{key}' not found")
+            value = pickle.loads(body) + delta
+            written, _ = self._call("PUT", key, version, "?ttl=keep", pickle.dumps(value), {"If-Match": headers["ETag"]})
+            if written is not None:
+                return value
+
+    aincr = sync_to_async(incr)
 
     def _ttl(self, timeout):
         seconds = self.default_timeout if timeout is DEFAULT_TIMEOUT else timeout

@@ -11,23 +11,30 @@ import { kvorumStore } from 'kvorum/express-session';
 const [port = '8080', address] = process.argv.slice(2);
 const kv = await connect(address);
 
-const countRequest = callbackify(async (name, limit, per) => {
-  const { allowed, remaining, resetMs } = await kv.rateLimit(name, { limit, per });
-  return { current: allowed ? limit - remaining : limit + 1, ttl: resetMs };
-});
+const YEAR_MS = 365 * 86_400_000;
 
 class RateLimitStore {
-  constructor({ routeInfo, max }) {
+  constructor({ routeInfo, max, continueExceeding, exponentialBackoff }) {
     // A route with its own limit has its own count. A limiter from `app.rateLimit(options)` has no route.
     this.scope = routeInfo ? `${routeInfo.method ?? max}${routeInfo.url ?? ''}` : 'all';
+    // Each refused request starts the window again, multiplied by this.
+    this.growth = continueExceeding ? 1 : exponentialBackoff ? 2 : undefined;
   }
 
   child(options) {
     return new RateLimitStore(options);
   }
 
-  incr(visitor, done, per, limit) {
-    countRequest(`fastify/${this.scope}/${visitor}`, limit, per, done);
+  incr(visitor, done, windowMs, limit) {
+    callbackify(() => this.#count(`fastify/${this.scope}/${visitor}`, windowMs, limit))(done);
+  }
+
+  /** Refused requests count, too, because the option `ban` needs their number. */
+  async #count(key, windowMs, limit) {
+    const { value: current } = await kv.increment(key, { ttl: windowMs });
+    if (current > limit && this.growth)
+      await kv.expire(key, Math.min(windowMs * this.growth ** (current - limit - 1), YEAR_MS));
+    return { current, ttl: (await kv.get(key))?.ttlMs ?? 0 };
   }
 }
 
@@ -46,7 +53,7 @@ app.get('/', async ({ session }) => {
   session.visits = (session.visits ?? 0) + 1;
   return `visit ${session.visits}\n`;
 });
-app.get('/login', { config: { rateLimit: { max: 3 } } }, async ({ session }) => {
+app.get('/login', { config: { rateLimit: { max: 3, ban: 2, exponentialBackoff: true } } }, async ({ session }) => {
   await session.regenerate(['visits']);
   return 'welcome\n';
 });

@@ -19,13 +19,15 @@ export class KvorumModule implements OnApplicationShutdown {
   }
 }
 
-/** A visitor is blocked until the end of the window, whatever `blockDuration` says. */
+/** A visitor's counter expires with the window. The first refused request gives it the time of the block instead. */
 export function throttlerStorage(kv: Kv): ThrottlerStorage {
   return {
-    async increment(key, per, limit, _blockDuration, name) {
-      const { allowed, remaining, resetMs } = await kv.rateLimit(`throttler/${name}/${key}`, { limit, per });
-      const seconds = Math.ceil(resetMs / 1_000);
-      return { totalHits: limit - remaining, isBlocked: !allowed, timeToExpire: seconds, timeToBlockExpire: seconds };
+    async increment(visitor, windowMs, limit, blockMs, name) {
+      const key = `throttler/${name}/${visitor}`;
+      const { value: totalHits } = await kv.increment(key, { ttl: windowMs });
+      if (totalHits === limit + 1 && blockMs > 0) await kv.expire(key, blockMs);
+      const seconds = Math.ceil(((await kv.get(key))?.ttlMs ?? 0) / 1_000);
+      return { totalHits, isBlocked: totalHits > limit, timeToExpire: seconds, timeToBlockExpire: seconds };
     },
   };
 }

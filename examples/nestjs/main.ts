@@ -61,7 +61,10 @@ class EmailWorker implements OnApplicationBootstrap, OnModuleDestroy {
     KvorumModule,
     ThrottlerModule.forRootAsync({
       inject: [KV],
-      useFactory: (kv: Kv) => ({ throttlers: [{ limit: 3, ttl: 60_000 }], storage: throttlerStorage(kv) }),
+      useFactory: (kv: Kv) => ({
+        throttlers: [{ limit: 3, ttl: 60_000, blockDuration: 600_000 }],
+        storage: throttlerStorage(kv),
+      }),
     }),
   ],
   controllers: [EmailController],

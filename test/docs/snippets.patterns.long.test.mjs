@@ -51,8 +51,9 @@ async function start(t) {
     await node.close();
   });
   const [kv, ...others] = clients;
-  const apps = others.map((client) => programsOf(client, console));
-  return { kv, apps, signal: stop.signal, startProcess: (code) => startProcess(t, node.clientAddress, code) };
+  const errors = [];
+  const apps = others.map((client) => programsOf(client, { error: (error) => errors.push(error.code) }));
+  return { kv, apps, errors, signal: stop.signal, startProcess: (code) => startProcess(t, node.clientAddress, code) };
 }
 
 /** Runs `code` in another process, up to its call of `report(value)`. That call never resolves. */
@@ -157,6 +158,7 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
     const { kv, apps } = await start(t);
     await apps[0].placeOrder('ann', 'k', 'tea');
     await assert.rejects(apps[1].placeOrder('ann', 'k', 'milk'), { message: 'this key belongs to another order' });
+    for (const missing of [undefined, '']) await assert.rejects(apps[1].placeOrder('ann', missing, 'tea'), /needs an/);
     assert.equal((await apps[1].placeOrder('bob', 'k', 'tea')).user, 'bob');
     assert.equal(await kv.count({ prefix: 'orders/' }), 2);
   });
@@ -177,6 +179,7 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
     assert.deepEqual(await textsOf(kv, 'users/'), { [winner]: '{"email":"a@x"}' });
     assert.equal(await apps[0].setEmail(winner, 'b@x'), true);
     assert.equal(await apps[1].setEmail('ann', 'a@x'), true);
+    await assert.rejects(apps[1].setEmail('ann', undefined), /missing/);
     assert.deepEqual(await textsOf(kv, 'emails/'), { 'a@x': 'ann', 'b@x': winner });
   });
 
@@ -317,12 +320,22 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
     await soon(async () => (await kv.count()) === 1, 'the end of the locks');
   });
 
-  test('a load that fails stores nothing, and the next caller loads', async (t) => {
+  test('callers share a load that fails, which stores nothing, and the next caller loads', async (t) => {
     const { apps } = await start(t);
-    const failing = apps[0].cached('page', () => Promise.reject(new Error('no database')));
-    await assert.rejects(failing, { message: 'no database' });
+    let loads = 0;
+    const load = () => Promise.reject(new Error(`load ${++loads} has failed`));
+    const errors = await times(1_000, () => apps[0].cached('page', load).catch(({ message }) => message));
+    // A caller whose read ends after the failure starts another load.
+    assert.ok(loads <= 3 && errors[0] === 'load 1 has failed', `${loads} loads`);
     assert.equal(await apps[1].cached('page', async () => ''), '');
     assert.equal(await apps[0].cached('page', notCalled), '');
+  });
+
+  test('callers get a value that is too large to store', async (t) => {
+    const { apps, errors } = await start(t);
+    const large = 'x'.repeat(2_000_000);
+    assert.equal(await apps[0].cached('page', async () => large), large);
+    assert.deepEqual(errors, ['REQUEST_TOO_LARGE']);
   });
 
   test('a load does not hold up a name that begins with its own', async (t) => {
@@ -341,14 +354,14 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
   });
 
   test('a load that has lost its lock does not overwrite a newer value', async (t) => {
-    const { kv, apps } = await start(t);
+    const { kv, apps, errors } = await start(t);
     const load = heldCallback();
     const slow = apps[0].cached('page', load.run);
     await load.called;
     await kv.deletePrefix('locks/');
     assert.equal(await apps[1].cached('page', async () => 'new'), 'new');
     load.finish('old');
-    await assert.rejects(slow, { code: 'CONDITION_FAILED' });
+    assert.deepEqual([await slow, errors], ['old', ['CONDITION_FAILED']]);
     assert.equal(await apps[0].cached('page', notCalled), 'new');
   });
 
@@ -371,6 +384,7 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
     const usersOf = (tokens) => Promise.all(tokens.map(apps[0].userOf));
     const tokens = await Promise.all(['ann', 'ann', 'ann', 'anna'].map(signIn));
     assert.deepEqual(await usersOf(tokens), ['ann', 'ann', 'ann', 'anna']);
+    assert.equal(await kv.count({ prefix: `sessions/${tokens[0]}` }), 0);
     const before = await kv.list().revision();
     const { kill } = await startProcess(`await signOutEverywhere('ann'); await report();`);
     await kill();
@@ -384,7 +398,7 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
   test('a wrong password, an unknown token and a sign-in that began before a sign-out give no user', async (t) => {
     const { apps } = await start(t);
     assert.equal(await apps[0].signIn('ann', async () => false), undefined);
-    assert.equal(await apps[0].userOf('unknown'), undefined);
+    for (const token of ['unknown', undefined]) assert.equal(await apps[0].userOf(token), undefined);
     const check = heldCallback();
     const token = apps[0].signIn('ann', check.run);
     await check.called;
