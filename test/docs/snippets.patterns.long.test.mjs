@@ -3,6 +3,8 @@
  *
  * A process can die between any two of its writes. So where a program keeps several keys in agreement, the test checks
  * them at every revision. The tests run side by side, because some wait for a lease of ten seconds.
+ *
+ * Longer than 400 lines because the page becomes one module, and its tests share these ten seconds.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
