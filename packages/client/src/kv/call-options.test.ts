@@ -49,7 +49,7 @@ test('an unknown option is refused, because a typo would silently have no effect
     ['options', failure(call(client, 'get', 'k', null)), /object/],
     ['options', failure(call(client, 'set', 'k', 'v', 7)), /object/],
     ['signal', failure(call(client, 'get', 'k', { signal: 'now' })), /AbortSignal/],
-    ['consistency', failure(call(client, 'get', 'k', { consistency: 'foo' })), /foo; allowed: 'linearizable'/],
+    ['consistency', failure(call(client, 'get', 'k', { consistency: 'foo' })), /"foo"; allowed: 'linearizable'/],
     ['consistency', failure(call(client, 'get', 'k', { consistency: null })), /is null; pass a value, or leave it out/],
   ];
   for (const [field, failed, allowed] of calls) {
