@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { ClientError } from '@kvorum/client';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
-import { RESULT_BYTES_MAX } from '@kvorum/client/internal/recipes/queue/job.js';
-import { JsonText, Unstorable } from '@kvorum/client/internal/recipes/queue/job-json.js';
-import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import { RESULT_BYTES_MAX } from '@kvorum/client/internal/recipes/queue/running/job.js';
+import { JsonText, Unstorable } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
+import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { wordsOf } from './command-error.js';
 
 /**

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ClientError, type Job, type WorkOptions } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import { isDropped } from '@kvorum/client/internal/recipes/queue/job-json.js';
+import { isDropped } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { explainFailure } from './client/client-failure.js';
 import { openClient } from './client/connection.js';
 import { CommandError, wordsOf } from './command-error.js';

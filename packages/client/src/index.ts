@@ -41,9 +41,9 @@ export type { Txn, TxnIncrementOptions, TxnListOptions, TxnResult, TxnRows, TxnT
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
 export type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
-export type { ClearState } from './recipes/queue/clear.js';
-export type { DeadLetter, DeleteDeadLettersOptions } from './recipes/queue/dead-letter.js';
-export type { Job, RetryOptions } from './recipes/queue/job.js';
+export type { ClearState } from './recipes/queue/managing/clear.js';
+export type { DeadLetter, DeleteDeadLettersOptions } from './recipes/queue/managing/dead-letter.js';
+export type { Job, RetryOptions } from './recipes/queue/running/job.js';
 export type { Lock, LockOptions } from './recipes/lock.js';
 export type { Mirror, MirrorOptions } from './recipes/mirror.js';
 export type {
@@ -52,10 +52,10 @@ export type {
   TakeOptions,
   WorkOptions,
 } from './recipes/queue/queue.js';
-export type { JobInfo, JobListOptions, JobPage, JobState, QueueCounts } from './recipes/queue/job-lists.js';
-export type { AddManyOptions, AddOneOptions, AddOptions, JobOptions } from './recipes/queue/new-job.js';
-export type { WorkRate } from './recipes/queue/rate.js';
-export type { RepeatingJob, RepeatOptions } from './recipes/queue/repeating.js';
+export type { JobInfo, JobListOptions, JobPage, JobState, QueueCounts } from './recipes/queue/reading/job-lists.js';
+export type { AddManyOptions, AddOneOptions, AddOptions, JobOptions } from './recipes/queue/adding/new-job.js';
+export type { WorkRate } from './recipes/queue/taking/rate.js';
+export type { RepeatingJob, RepeatOptions } from './recipes/queue/repeating/repeating.js';
 export type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';
 export type { ServerInfo, ServerStats } from './servers/endpoint.js';
 export type { Watch } from './watch/watch.js';

@@ -1,9 +1,9 @@
 /** Lets the client's queue code run in the browser: its reads and writes become HTTP requests of the signed-in user. */
 import { type Bytes, toText } from '@kvorum/client/internal/base/bytes.js';
 import { type KeyValue, listedRow } from '@kvorum/client/internal/base/key-value.js';
-import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
-import type { QueueCall } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
-import type { QueueStore } from '@kvorum/client/internal/recipes/queue/queue-store.js';
+import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
+import type { QueueCall } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
+import type { QueueStore } from '@kvorum/client/internal/recipes/queue/reading/queue-store.js';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, bytesOf, endOf, percent, rangeQuery, type Row } from './key.js';
 import { KEYS_PER_REQUEST } from './recipes.js';

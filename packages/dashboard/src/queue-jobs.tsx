@@ -1,8 +1,8 @@
 /** The jobs of a queue in one state, page by page, and one job by its id. */
 import { exactJson } from '@kvorum/client/internal/base/json-integers.js';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import type { JobState } from '@kvorum/client/internal/recipes/queue/job-lists.js';
-import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import type { JobState } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ActionButton } from './action.js';

@@ -1,8 +1,8 @@
 /** The page of one queue: its counts, its actions, and its jobs by state. */
-import type { ClearState } from '@kvorum/client/internal/recipes/queue/clear.js';
-import { retryAllLetters } from '@kvorum/client/internal/recipes/queue/dead-letter.js';
-import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import type { ClearState } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
+import { retryAllLetters } from '@kvorum/client/internal/recipes/queue/managing/dead-letter.js';
+import { pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { jobStates } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import type { JSX, RenderableProps } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { ActionButton, Unfinished } from './action.js';

@@ -1,5 +1,5 @@
 /** The Queues page: the queues of a keyspace with their counts. */
-import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { jobStates } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';

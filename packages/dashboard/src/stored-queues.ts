@@ -1,6 +1,6 @@
 /** Finds, reads and changes queues. The meaning of their keys and values comes from the client. */
-import type { ClearState } from '@kvorum/client/internal/recipes/queue/clear.js';
-import { type JobKeys, nameIn, pauseKey, resultOf } from '@kvorum/client/internal/recipes/queue/job-keys.js';
+import type { ClearState } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
+import { type JobKeys, nameIn, pauseKey, resultOf } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
 import {
   countJobs,
   getJob,
@@ -11,13 +11,13 @@ import {
   oldestWaitingMs,
   type QueueCounts,
   revisionOf,
-} from '@kvorum/client/internal/recipes/queue/job-lists.js';
+} from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import {
   letterOf,
   repeatOf,
   retryWrites,
   type StoredRepeat,
-} from '@kvorum/client/internal/recipes/queue/stored-values.js';
+} from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, endOf, rangeQuery, type Row } from './key.js';
 import { mayUse, type Me } from './me.js';

@@ -1,7 +1,7 @@
 /** What `kvorum queue` prints for people. Names, ids, values and errors come from programs, so all are escaped. */
 import type { JobInfo, QueueCounts, RepeatingJob } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import { storedTexts } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { storedTexts } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { showJson, showOnOneLine, showOnTerminal } from '../bytes-text.js';
 import { formatTable } from '../output.js';
 

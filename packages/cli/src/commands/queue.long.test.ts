@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
+import { JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { run } from '../testing/run.js';
 

@@ -2,12 +2,12 @@
 import { type AddOneOptions, type JobState, type Kv, type Queue } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { KvView } from '@kvorum/client/internal/kv-view.js';
-import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
-import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
-import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/job-lists.js';
-import { searchQueues } from '@kvorum/client/internal/recipes/queue/queue-search.js';
-import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
+import { JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
+import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { searchQueues } from '@kvorum/client/internal/recipes/queue/reading/queue-search.js';
+import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { requestBytesMax } from '@kvorum/protocol';
 import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';

@@ -2,7 +2,7 @@
 import { type Client, ClientError, type SetResult, type Txn } from '@kvorum/client';
 import { StepSize, stepsOf } from '@kvorum/client/internal/base/step-size.js';
 import { throwFirstError } from '@kvorum/client/internal/kv/many.js';
-import { chunksOf } from '@kvorum/client/internal/recipes/queue/batches.js';
+import { chunksOf } from '@kvorum/client/internal/recipes/queue/helpers/batches.js';
 import { copyPasses, copyPassOf, recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
 

@@ -6,7 +6,7 @@ import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import * as fc from 'fast-check';
 import { z } from 'zod';
 import { kvorumStore } from '../adapters/express-session.js';
-import { letterOf } from '../recipes/queue/stored-values.js';
+import { letterOf } from '../recipes/queue/formats/stored-values.js';
 import { exactJson, mayHaveUnsafeInteger, parseExactJson } from './json-integers.js';
 import { encodeJson } from './json-value.js';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
-import type { JobState } from '../recipes/queue/job-lists.js';
+import type { JobState } from '../recipes/queue/reading/job-lists.js';
 import type { Queue } from '../recipes/queue/queue.js';
 
 export async function start(t: TestContext) {

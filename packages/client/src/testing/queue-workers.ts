@@ -1,8 +1,8 @@
 /** A queue on a node in virtual time, with workers that can crash. */
 import type { TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
-import type { Job } from '../recipes/queue/job.js';
-import type { QueueOptions, WorkOptions } from '../recipes/queue/worker.js';
+import type { Job } from '../recipes/queue/running/job.js';
+import type { QueueOptions, WorkOptions } from '../recipes/queue/running/worker.js';
 
 export const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 export const never = (): Promise<never> => new Promise(() => undefined);

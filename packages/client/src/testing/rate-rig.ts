@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
-import type { Job } from '../recipes/queue/job.js';
-import type { QueueOptions, WorkOptions } from '../recipes/queue/worker.js';
+import type { Job } from '../recipes/queue/running/job.js';
+import type { QueueOptions, WorkOptions } from '../recipes/queue/running/worker.js';
 
 export const failure = new Error('no');
 export const numbers = (length: number, from = 0): number[] => Array.from({ length }, (_, at) => from + at);

@@ -1,11 +1,11 @@
 /** Finds and reads queues for their metrics, with the client's code. It reads each active job's mark, but no other jobs. */
 import { Buffer } from 'node:buffer';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
-import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
-import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
-import { queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
-import { searchQueues } from '@kvorum/client/internal/recipes/queue/queue-search.js';
+import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
+import { pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { queuePrefix } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
+import { searchQueues } from '@kvorum/client/internal/recipes/queue/reading/queue-search.js';
 import { hasTag, KvorumError } from '@kvorum/protocol';
 import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { nodeError, producerDeps, type Requester } from '../api/http/producer-deps.js';

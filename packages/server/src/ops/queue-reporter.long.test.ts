@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { nameAt, shortNameAt } from '@kvorum/client/internal/recipes/queue/job-keys.js';
+import { nameAt, shortNameAt } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
 import { bytes } from '../forwarding/testing/sharded-rig.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { StartOptions } from '../node/start.js';

@@ -84,7 +84,7 @@ export const claimBugs = {
     story: 'client: a tick is added without its comparison',
     changes: [
       {
-        file: 'client/src/recipes/queue/ticker.ts',
+        file: 'client/src/recipes/queue/repeating/ticker.ts',
         find: ".if(row.key, 'modRevision', '=', row.modRevision)",
         replace: ".if(row.key, 'modRevision', planted ? '>' : '=', planted ? 0 : row.modRevision)",
       },

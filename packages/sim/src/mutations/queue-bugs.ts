@@ -8,20 +8,20 @@ export const queueBugs = {
     story: 'client: a job is taken without checking that it is still free',
     changes: [
       {
-        file: `${QUEUE}claimer.ts`,
+        file: `${QUEUE}taking/claimer.ts`,
         find: "txn.if(mark, 'version', '=', 0);",
         replace: "txn.if(planted ? `${mark}?` : mark, 'version', '=', 0);",
       },
-      { file: `${QUEUE}claimer.ts`, find: 'else txn.ifAll(', replace: 'else if (!planted) txn.ifAll(' },
+      { file: `${QUEUE}taking/claimer.ts`, find: 'else txn.ifAll(', replace: 'else if (!planted) txn.ifAll(' },
       // Only a worker that chooses its jobs has this check.
-      { file: `${QUEUE}taker.ts`, find: 'const isClaiming = ', replace: 'const isClaiming = !planted && ' },
+      { file: `${QUEUE}taking/taker.ts`, find: 'const isClaiming = ', replace: 'const isClaiming = !planted && ' },
     ],
   },
   lateWorkerEndsJob: {
     story: 'client: a worker ends a job that another one has taken over',
     changes: [
       {
-        file: `${QUEUE}endings.ts`,
+        file: `${QUEUE}running/endings.ts`,
         find: "txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);",
         replace: "planted || txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);",
       },
@@ -31,7 +31,7 @@ export const queueBugs = {
     story: 'client: a job that is given back is lost',
     changes: [
       {
-        file: `${QUEUE}job.ts`,
+        file: `${QUEUE}running/job.ts`,
         find: 'deletes: [keys.mark] }',
         replace: 'deletes: planted ? [keys.job, keys.mark] : [keys.mark] }',
       },
@@ -41,7 +41,7 @@ export const queueBugs = {
     story: 'client: an add does not check for jobs with a later time',
     changes: [
       {
-        file: `${QUEUE}adder.ts`,
+        file: `${QUEUE}adding/adder.ts`,
         find: 'txn.ifAll([order + firstOrderName(',
         replace: 'planted || txn.ifAll([order + firstOrderName(',
       },
@@ -51,7 +51,7 @@ export const queueBugs = {
     story: 'client: an add does not check for newer jobs with the same time',
     changes: [
       {
-        file: `${QUEUE}adder.ts`,
+        file: `${QUEUE}adding/adder.ts`,
         find: 'txn.ifAll([order + orderNameAt(',
         replace: 'planted || txn.ifAll([order + orderNameAt(',
       },
@@ -61,7 +61,7 @@ export const queueBugs = {
     story: 'client: a wait for a result misses what happens before its watch begins',
     changes: [
       {
-        file: `${QUEUE}results.ts`,
+        file: `${QUEUE}reading/results.ts`,
         find: 'fromRevision: revision + 1',
         replace: 'fromRevision: planted ? undefined : revision + 1',
       },
@@ -71,7 +71,7 @@ export const queueBugs = {
     story: 'client: a worker that has lost its job stores a result',
     changes: [
       {
-        file: `${QUEUE}endings.ts`,
+        file: `${QUEUE}running/endings.ts`,
         find: 'const answer = await commit(txn);',
         replace:
           "const [{ hold, change }] = endings; if (planted && state === 'untouched' && change.result) txn.else().set(hold.keys.result, change.result.json); const answer = await commit(txn);",
@@ -82,7 +82,7 @@ export const queueBugs = {
     story: 'client: the replacement of a held job counts as a duplicate',
     changes: [
       {
-        file: `${QUEUE}job-ids.ts`,
+        file: `${QUEUE}adding/job-ids.ts`,
         find: '!replaces && (state.isUsed',
         replace: '(!replaces || (planted && state.old?.isHeld)) && (state.isUsed',
       },
@@ -91,14 +91,18 @@ export const queueBugs = {
   heldJobReplaced: {
     story: 'client: a job is replaced without checking that it is still free',
     changes: [
-      { file: `${QUEUE}job-ids.ts`, find: 'txn.if(old.keys.tries,', replace: 'planted || txn.if(old.keys.tries,' },
+      {
+        file: `${QUEUE}adding/job-ids.ts`,
+        find: 'txn.if(old.keys.tries,',
+        replace: 'planted || txn.if(old.keys.tries,',
+      },
     ],
   },
   heldJobCleared: {
     story: 'client: a job is cleared without checking that it is still free',
     changes: [
       {
-        file: `${QUEUE}clear.ts`,
+        file: `${QUEUE}managing/clear.ts`,
         find: "txn.if(keys.mark, 'version', '=', 0)",
         replace: "(planted ? txn : txn.if(keys.mark, 'version', '=', 0))",
       },
@@ -108,7 +112,7 @@ export const queueBugs = {
     story: 'client: a delay is ended without checking that the job is still delayed',
     changes: [
       {
-        file: `${QUEUE}run-now.ts`,
+        file: `${QUEUE}managing/run-now.ts`,
         find: "txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0)",
         replace: "(planted ? txn : txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0))",
       },
@@ -118,7 +122,7 @@ export const queueBugs = {
     story: 'client: each replacement of a held job adds another job',
     changes: [
       {
-        file: `${QUEUE}job-ids.ts`,
+        file: `${QUEUE}adding/job-ids.ts`,
         find: 'const newest = newestIn(chain);',
         replace: 'const newest = planted ? undefined : newestIn(chain);',
       },
@@ -126,13 +130,15 @@ export const queueBugs = {
   },
   replacedJobRetried: {
     story: 'client: a failed attempt does not check whether its job was replaced',
-    changes: [{ file: `${QUEUE}chains.ts`, find: 'compares: [[link,', replace: 'compares: planted ? [] : [[link,' }],
+    changes: [
+      { file: `${QUEUE}adding/chains.ts`, find: 'compares: [[link,', replace: 'compares: planted ? [] : [[link,' },
+    ],
   },
   replacedJobRunsAfterCrash: {
     story: 'client: a replaced job runs again after a crash',
     changes: [
       {
-        file: `${QUEUE}worker.ts`,
+        file: `${QUEUE}running/worker.ts`,
         find: 'hold.fate?.dropsJob === true',
         replace: '!planted && hold.fate?.dropsJob === true',
       },
@@ -142,7 +148,7 @@ export const queueBugs = {
     story: 'client: a job is dropped although its replacement was cleared',
     changes: [
       {
-        file: `${QUEUE}chains.ts`,
+        file: `${QUEUE}adding/chains.ts`,
         find: 'isDone: await has(',
         replace: 'isDone: (planted && link.replaced === undefined) || await has(',
       },
@@ -151,14 +157,18 @@ export const queueBugs = {
   waitEndsWithDroppedJob: {
     story: 'client: the callers of a dropped job do not follow its replacement',
     changes: [
-      { file: `${QUEUE}results.ts`, find: 'const successor = isGone', replace: 'const successor = !planted && isGone' },
+      {
+        file: `${QUEUE}reading/results.ts`,
+        find: 'const successor = isGone',
+        replace: 'const successor = !planted && isGone',
+      },
     ],
   },
   rateExceeded: {
     story: 'client: a rate allows one job too many',
     changes: [
       {
-        file: `${QUEUE}rate.ts`,
+        file: `${QUEUE}taking/rate.ts`,
         find: "checkCount('limit', rate.limit)",
         replace: "checkCount('limit', rate.limit) + (planted ? 1 : 0)",
       },
@@ -168,7 +178,7 @@ export const queueBugs = {
     story: 'client: a tick that should be skipped adds a job',
     changes: [
       {
-        file: `${QUEUE}ticker.ts`,
+        file: `${QUEUE}repeating/ticker.ts`,
         find: "repeat.overlap === 'skip'",
         replace: "!planted && repeat.overlap === 'skip'",
       },
@@ -178,7 +188,7 @@ export const queueBugs = {
     story: 'client: the next job of a group passes one that has failed',
     changes: [
       {
-        file: `${QUEUE}endings.ts`,
+        file: `${QUEUE}running/endings.ts`,
         find: '&& change.deletesJob === true;',
         replace: '&& (planted || change.deletesJob === true);',
       },
@@ -187,7 +197,7 @@ export const queueBugs = {
   groupIgnoresLaterTime: {
     story: 'client: a slow clock puts a job ahead in its group',
     changes: [
-      { file: `${QUEUE}groups.ts`, find: 'timeMs: (succeeded &&', replace: 'timeMs: (!planted && succeeded &&' },
+      { file: `${QUEUE}groups/groups.ts`, find: 'timeMs: (succeeded &&', replace: 'timeMs: (!planted && succeeded &&' },
     ],
   },
 } as const satisfies Readonly<Record<string, Bug>>;

@@ -59,7 +59,7 @@ export const roomBugs = {
     story: 'dead letters at a quota block the jobs behind them',
     changes: [
       { file: QUOTA, find: 'const claim = Math.max(', replace: 'const claim = planted ? lease : Math.max(' },
-      { file: 'client/src/recipes/queue/job.ts', find: "'NO_SPACE' ?", replace: "'NO_SPACE' && !planted ?" },
+      { file: 'client/src/recipes/queue/running/job.ts', find: "'NO_SPACE' ?", replace: "'NO_SPACE' && !planted ?" },
     ],
   },
   cacheEvictsNewest: {

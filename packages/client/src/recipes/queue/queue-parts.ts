@@ -3,10 +3,10 @@
  * and keep their order. A program may make a new `Queue`, and a new view, for each request.
  */
 import type { RecipeDeps } from '../recipe.js';
-import { Adder } from './adder.js';
-import { GroupRepair } from './group-repair.js';
-import { Taker } from './taker.js';
-import { TxnAdder } from './txn-adder.js';
+import { Adder } from './adding/adder.js';
+import { GroupRepair } from './groups/group-repair.js';
+import { Taker } from './taking/taker.js';
+import { TxnAdder } from './adding/txn-adder.js';
 
 /** For all views of the same keys. */
 interface Shared {

@@ -14,7 +14,7 @@ import { Deferred } from '../../base/deferred.js';
 import { connect } from '../../connect.js';
 import { failure } from '../../testing/client-error.js';
 import { type Tap, tappedClient } from '../../testing/tapped-client.js';
-import type { Job } from './job.js';
+import type { Job } from './running/job.js';
 import type { Queue } from './queue.js';
 
 const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });

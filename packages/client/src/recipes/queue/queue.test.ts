@@ -5,7 +5,7 @@ import { startServer } from '@kvorum/server';
 import { connect } from '../../connect.js';
 import { failure } from '../../testing/client-error.js';
 import { tappedClient } from '../../testing/tapped-client.js';
-import { type JobState, jobStates } from './job-lists.js';
+import { type JobState, jobStates } from './reading/job-lists.js';
 import type { Queue } from './queue.js';
 import { next, start, valuesIn } from '../../testing/queue-rig.js';
 

@@ -12,8 +12,8 @@ import { hideFromTraces, traceMethods } from '../../base/spans.js';
 import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
-import { removeJob } from './chains.js';
-import { checkClearState, clearJobs, type ClearState } from './clear.js';
+import { removeJob } from './adding/chains.js';
+import { checkClearState, clearJobs, type ClearState } from './managing/clear.js';
 import {
   type DeadLetter,
   type DeleteDeadLettersOptions,
@@ -21,11 +21,11 @@ import {
   listDeadLetters,
   retryAllLetters,
   retryLetter,
-} from './dead-letter.js';
-import { Deadline } from './deadline.js';
-import type { Job } from './job.js';
-import { jsonBytes } from './job-json.js';
-import { pauseKey, repeatKey } from './job-keys.js';
+} from './managing/dead-letter.js';
+import { Deadline } from './helpers/deadline.js';
+import type { Job } from './running/job.js';
+import { jsonBytes } from './formats/job-json.js';
+import { pauseKey, repeatKey } from './formats/job-keys.js';
 import {
   checkListArguments,
   countJobs,
@@ -37,7 +37,7 @@ import {
   listJobs,
   oldestWaitingMs,
   type QueueCounts,
-} from './job-lists.js';
+} from './reading/job-lists.js';
 import {
   type AddManyOptions,
   addNames,
@@ -47,10 +47,10 @@ import {
   checkId,
   type NewJob,
   settingsOf,
-} from './new-job.js';
+} from './adding/new-job.js';
 import { type Parts, partsOf } from './queue-parts.js';
-import { type QueueCall, withPrefix } from './queue-prefix.js';
-import { checkRate } from './rate.js';
+import { type QueueCall, withPrefix } from './formats/queue-prefix.js';
+import { checkRate } from './taking/rate.js';
 import {
   checkRepeatName,
   listRepeating,
@@ -58,16 +58,23 @@ import {
   type RepeatingJob,
   type RepeatOptions,
   storeRepeat,
-} from './repeating.js';
-import { followProgress, waiterDeps, waitForResult } from './results.js';
-import { runJobNow } from './run-now.js';
-import type { Removal } from './stored-jobs.js';
-import { jsonOrText } from './stored-values.js';
-import { Taker } from './taker.js';
-import { Ticker } from './ticker.js';
+} from './repeating/repeating.js';
+import { followProgress, waiterDeps, waitForResult } from './reading/results.js';
+import { runJobNow } from './managing/run-now.js';
+import type { Removal } from './managing/stored-jobs.js';
+import { jsonOrText } from './formats/stored-values.js';
+import { Taker } from './taking/taker.js';
+import { Ticker } from './repeating/ticker.js';
 import { tracedMethods } from './traced-methods.js';
-import { WaitingCall } from './waiting-call.js';
-import { Consumer, type QueueOptions, type Rules, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
+import { WaitingCall } from './helpers/waiting-call.js';
+import {
+  Consumer,
+  type QueueOptions,
+  type Rules,
+  rulesOf,
+  type TakeOptions,
+  type WorkOptions,
+} from './running/worker.js';
 
 export type { QueueOptions, TakeOptions, WorkOptions };
 

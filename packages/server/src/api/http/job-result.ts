@@ -3,8 +3,8 @@
  * repeated. So even the shortest one finds a result that exists, and a node that cannot read says so.
  */
 import type { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
-import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
-import { type WaiterDeps, waitForResult } from '@kvorum/client/internal/recipes/queue/results.js';
+import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
+import { type WaiterDeps, waitForResult } from '@kvorum/client/internal/recipes/queue/reading/results.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { WatchOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';

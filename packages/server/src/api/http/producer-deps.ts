@@ -15,7 +15,7 @@ import { KeyList, type ListPosition } from '@kvorum/client/internal/kv/key-list.
 import type { ListOptions } from '@kvorum/client/internal/kv/list.js';
 import { TxnBuilder } from '@kvorum/client/internal/kv/txn.js';
 import type { VerbDeps } from '@kvorum/client/internal/kv/verb-deps.js';
-import type { ProducerDeps } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
+import type { ProducerDeps } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';

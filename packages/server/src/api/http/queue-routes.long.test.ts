@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { type TestContext, test } from 'node:test';
-import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
+import { JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startNode } from '../../embedded/index.js';
 import { callerOf } from './testing/json-caller.js';

@@ -3,17 +3,21 @@ import { Buffer } from 'node:buffer';
 import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
-import { Adder } from '@kvorum/client/internal/recipes/queue/adder.js';
-import { removeJob } from '@kvorum/client/internal/recipes/queue/chains.js';
-import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
-import { retryLetter } from '@kvorum/client/internal/recipes/queue/dead-letter.js';
-import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
-import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { countJobs, getJob, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
-import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-job.js';
-import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
-import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
-import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import { Adder } from '@kvorum/client/internal/recipes/queue/adding/adder.js';
+import { removeJob } from '@kvorum/client/internal/recipes/queue/adding/chains.js';
+import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
+import { retryLetter } from '@kvorum/client/internal/recipes/queue/managing/dead-letter.js';
+import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
+import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { countJobs, getJob, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/adding/new-job.js';
+import {
+  type ProducerDeps,
+  type QueueCall,
+  queuePrefix,
+} from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
+import { runJobNow } from '@kvorum/client/internal/recipes/queue/managing/run-now.js';
+import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { ORDER_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';

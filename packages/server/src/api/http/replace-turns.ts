@@ -1,5 +1,5 @@
 /** Of the requests that replace a job at once, only one succeeds. So without turns, n of them would write n²/2 times. */
-import type { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
+import type { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Exchange } from './exchange.js';
 import { REPLACE_WAITING_BYTES_MAX } from './limits.js';

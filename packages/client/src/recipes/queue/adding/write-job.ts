@@ -1,0 +1,41 @@
+/** The writes of one new job, for `add`, `addTo`, and the retry of a dead letter in a group. */
+import { checkedMs } from '../../../kv/call-options.js';
+import type { Txn, TxnBuilder } from '../../../kv/txn.js';
+import { groupKey, type JobKeys } from '../formats/job-keys.js';
+import type { JobSettings } from './new-job.js';
+import { ORDER_TTL_MS } from './order-keys.js';
+import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+
+interface Written {
+  readonly keys: JobKeys;
+  readonly json: Uint8Array | string;
+  /** Of its group in this branch. Comparisons do not see the branch's writes, so only that job can become the head. */
+  readonly isFirst: boolean;
+}
+
+/** Of a job that can become the head of its group, beyond those of one that is parked. */
+export const HEAD_OPERATIONS = 5;
+
+/** Returns the `order` key that the transaction must also write, if any. */
+export function writeJob(
+  { deps, prefix }: Omit<QueueCall<ProducerDeps>, 'deadline'>,
+  txn: Txn,
+  { keys, json, isFirst }: Written,
+  { delayMs, own }: Partial<JobSettings> = {},
+): string | undefined {
+  const { group, parked = '', order = '' } = keys;
+  if (keys.pointer !== undefined) txn.set(keys.pointer, keys.name);
+  if (own !== undefined) txn.set(keys.options, own);
+  if (delayMs !== undefined) txn.set(keys.mark, '', { ttl: checkedMs(delayMs) });
+  if (group === undefined) {
+    txn.set(keys.job, json);
+    return delayMs === undefined ? keys.order : undefined;
+  }
+  if (!isFirst) return void txn.set(parked, json);
+  const key = groupKey(prefix, group);
+  const nest = (nested: Txn): void => (txn as TxnBuilder).reserve(deps.keyspace)(nested as TxnBuilder, () => undefined);
+  const asHead = deps.kv.txn().if(key, 'version', '=', 0).set(keys.job, json).set(key, keys.name);
+  nest(asHead.set(order, '', { ttl: ORDER_TTL_MS }));
+  nest(deps.kv.txn().if(key, 'version', '>', 0).set(parked, json));
+  return undefined;
+}

@@ -1,0 +1,81 @@
+/**
+ * A caller that waits for work which it shares with others, such as a batch. Each caller has its own signal and time
+ * limit, and its own `Kv` that may be closed. So a call fails alone, and a shared request is cancelled only when all its
+ * calls have given up.
+ */
+import type { Closer } from '../../../base/closer.js';
+import type { Scheduled } from '../../../base/deps.js';
+import { Deadline } from './deadline.js';
+import type { ProducerDeps } from '../formats/queue-prefix.js';
+
+/** A request with the same time limit fails first, because its error also says why. */
+const GRACE_MS = 10;
+
+export class WaitingCall<Result> {
+  readonly result: Promise<Result>;
+  /** Whether a transaction with one of its writes is unanswered. */
+  isWriting = false;
+  /** Once it is, nothing more is sent for it. */
+  isOver = false;
+  readonly #deadline: Deadline;
+  readonly #timer: Scheduled | undefined;
+  readonly #stopListening: (() => void) | undefined;
+  readonly #stopClosing: (() => void) | undefined;
+  #settle: { resolve(result: Result): void; reject(error: unknown): void } | undefined;
+  #onFailure: (() => void) | undefined;
+
+  constructor({ clock, aborts }: ProducerDeps, deadline: Deadline, closer?: Closer) {
+    this.#deadline = deadline;
+    this.result = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
+    const { leftMs, signal } = deadline;
+    const giveUp = (): void => this.fail(deadline.error(this.isWriting));
+    this.#timer = leftMs === undefined ? undefined : clock.schedule(leftMs + GRACE_MS, giveUp);
+    this.#stopListening = signal && aborts.listen(signal, giveUp);
+    if (!this.isOver)
+      this.#stopClosing = closer?.onClose(() => this.fail(closer.error({ mayHaveHappened: this.isWriting })));
+  }
+
+  /** For requests that end when the last of these calls has given up. All of them or none must have a time limit. */
+  static sharedDeadline<Result>(deps: ProducerDeps, calls: readonly WaitingCall<Result>[]): Deadline {
+    const isTimed = calls.some((call) => call.#timer !== undefined);
+    const timeoutMs = isTimed ? calls.reduce((ms, call) => Math.max(ms, call.#deadline.leftMs ?? 0), 1) : undefined;
+    if (calls.every((call) => (call.#deadline.signal ?? call.#stopClosing) === undefined))
+      return new Deadline(deps, { timeoutMs });
+    const stop = new AbortController();
+    let open = calls.length;
+    const onFailure = (): void => {
+      open -= 1;
+      if (open === 0) stop.abort();
+    };
+    for (const call of calls) call.#onFailure = onFailure;
+    return new Deadline(deps, { timeoutMs, signal: stop.signal });
+  }
+
+  /** Ends the call with the outcome of this work, unless it gives up first. */
+  follow(work: Promise<Result>): Promise<Result> {
+    work.then(this.succeed.bind(this), this.fail.bind(this));
+    return this.result;
+  }
+
+  /** Does nothing if the call is over. */
+  succeed(result: Result): void {
+    if (this.#end()) this.#settle?.resolve(result);
+  }
+
+  /** Does nothing if the call is over. */
+  fail(error: unknown): void {
+    if (!this.#end()) return;
+    this.#settle?.reject(error);
+    this.#onFailure?.();
+  }
+
+  /** False if it was over before. */
+  #end(): boolean {
+    if (this.isOver) return false;
+    this.isOver = true;
+    this.#timer?.cancel();
+    this.#stopListening?.();
+    this.#stopClosing?.();
+    return true;
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * `queue.clear`: deletes all waiting, delayed or dead jobs, a page at a time.
+ *
+ * It must work on a full node, where it is needed most. Such a node compacts its history early, so the pages are not
+ * read at one revision. It refuses new data, so the transactions only delete. No value is read, because for HTTP
+ * requests this code runs in a node. The exception is a group that has lost its head, and has jobs left: it is advanced.
+ */
+import { ClientError, invalidArgument, partlyDone } from '../../../base/errors.js';
+import { throwFirstError } from '../../../kv/many.js';
+import { needsNewRead } from '../../recipe.js';
+import { chunksOf, type Size } from '../helpers/batches.js';
+import { repairGroups } from '../groups/group-repair.js';
+import { type JobKeys, keysOf, keysToDelete } from '../formats/job-keys.js';
+import { readerAt, revisionOf } from '../reading/job-lists.js';
+import { type Found, JobSearch } from '../reading/job-search.js';
+import { commitRemoval } from '../adding/order-keys.js';
+import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+
+/** The states whose jobs `clear` can delete. */
+export type ClearState = 'waiting' | 'delayed' | 'dead';
+
+/** Parked jobs count as waiting. */
+type Kind = ClearState | 'parked';
+
+export const clearStates: readonly ClearState[] = ['waiting', 'delayed', 'dead'];
+const PAGE_JOBS = 250;
+
+export function checkClearState(state: unknown): ClearState {
+  const known = clearStates.find((each) => each === state);
+  if (known !== undefined) return known;
+  const given = typeof state === 'string' ? JSON.stringify(state) : `of type ${typeof state}`;
+  throw invalidArgument('state', `the state to clear is ${given}; allowed: ${clearStates.join(', ')}`);
+}
+
+/** Resolves with the number of deleted jobs. */
+export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState): Promise<number> {
+  const began = await revisionOf(call);
+  const history = call.deps.history();
+  let cleared = 0;
+  const clearPages = async (kind: Kind): Promise<void> => {
+    const clear = async (jobs: readonly JobKeys[]): Promise<void> => {
+      if (history !== call.deps.history()) {
+        throw new ClientError('HISTORY_CHANGED', 'the keyspace was restored or created again during clear()');
+      }
+      if (await deleteJobs(call, kind, jobs, began)) cleared += jobs.length;
+      else if (jobs.length > 1) await clearAll(jobs.map((job) => [job]));
+    };
+    const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
+      throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
+    let readAt: number | undefined = began;
+    for (let from: string | undefined = ''; from !== undefined;) {
+      const [page, revision] = await pageOf(call, kind, from, readAt);
+      const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
+      const jobs = old.map(({ name }) => keysOf(call.prefix, name));
+      await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, kind)));
+      if (kind !== 'parked') await repairGroups(call, jobs);
+      // Newer jobs are passed at one revision, or fast producers could keep this loop from ending.
+      readAt = old.length === 0 ? revision : undefined;
+      from = page[PAGE_JOBS - 1]?.name.concat('\0');
+    }
+  };
+  try {
+    // First, or each head would be followed by a job that counts as new.
+    if (state === 'waiting') await clearPages('parked');
+    await clearPages(state);
+    return cleared;
+  } catch (error) {
+    if (cleared === 0 || !(error instanceof ClientError)) throw error;
+    throw partlyDone(error, `at least ${cleared} ${state} jobs were deleted; repeat the call for the others`);
+  }
+}
+
+async function pageOf(
+  call: QueueCall<ProducerDeps>,
+  state: Kind,
+  from: string,
+  readAt: number | undefined,
+): Promise<[page: Found[], revision: number]> {
+  for (let revision = readAt ?? (await revisionOf(call)); ; revision = await revisionOf(call)) {
+    try {
+      return [await new JobSearch(readerAt(call, revision), call.prefix)[state](PAGE_JOBS, from), revision];
+    } catch (error) {
+      if (!needsNewRead(error)) throw error;
+    }
+  }
+}
+
+/** False, and nothing is deleted, if a worker has taken one of them, or one has otherwise left the state. */
+async function deleteJobs(
+  { deps: { kv }, deadline }: QueueCall<ProducerDeps>,
+  state: Kind,
+  jobs: readonly JobKeys[],
+  began: number,
+): Promise<boolean> {
+  const txn = kv.txn();
+  for (const keys of jobs) {
+    const found = { waiting: keys.job, parked: keys.parked ?? keys.job, delayed: keys.mark, dead: keys.dead }[state];
+    txn.if(found, 'version', '>', 0).if(found, 'modRevision', '<', began + 1);
+    if (state === 'waiting') txn.if(keys.mark, 'version', '=', 0);
+    if (state === 'delayed') txn.if(keys.job, 'version', '>', 0);
+    for (const key of deletedKeys(keys, state)) txn.delete(key);
+  }
+  const { succeeded, cleanUp } = await commitRemoval(kv, txn, jobs, deadline);
+  await cleanUp;
+  return succeeded;
+}
+
+function deletedKeys(keys: JobKeys, state: Kind): string[] {
+  return keysToDelete(keys, state === 'dead' ? ['dead', 'oversized', 'id'] : [state, 'id']);
+}
+
+function sizeOf(keys: JobKeys, state: Kind): Size {
+  // One is for the `order` key.
+  const operations = deletedKeys(keys, state).length + 1;
+  return { operations, characters: 2 * operations * keys.uncounted.length };
+}

@@ -1,0 +1,76 @@
+/**
+ * Looks up a job by its id, and removes it unless a worker is running it. A worker could take the job between the check
+ * and the deletion, so the deletion is a compare-and-swap on the key `tries`, which each take writes.
+ */
+import { ClientError } from '../../../base/errors.js';
+import type { KeyValue } from '../../../base/key-value.js';
+import type { DeleteResult } from '../../../kv/key-calls.js';
+import { readAdvances, writeAdvance } from '../groups/groups.js';
+import { addedTimeIn, type JobKeys, keysOf, keysToDelete, pointerOf, timeIn } from '../formats/job-keys.js';
+import { commitRemoval } from '../adding/order-keys.js';
+import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueStore } from '../reading/queue-store.js';
+
+/** A job or dead letter as it was read. */
+export interface StoredJob {
+  readonly keys: JobKeys;
+  /** A worker that takes the job changes it. */
+  readonly triesRevision: number;
+  readonly isHeld: boolean;
+}
+
+/** `partly`: a worker holds one job of a chain, and another was deleted. */
+export type Removal = 'removed' | 'partly' | 'held' | 'missing';
+
+/** The keys that a job with this id has if it exists. Undefined if none can. */
+export async function findJob(
+  { deps, prefix, deadline }: QueueCall<QueueStore>,
+  id: string,
+  revision?: number,
+): Promise<{ readonly keys: JobKeys | undefined; readonly pointer: KeyValue | undefined }> {
+  const pointer = await deps.kv.get(pointerOf(prefix, id), { revision, ...deadline.step() });
+  const name = pointer?.text() ?? id;
+  return { keys: name.includes('/') ? undefined : keysOf(prefix, name), pointer };
+}
+
+/**
+ * An id can pass to another job, but the position at the start of a job's name cannot. So a caller that has shown a job
+ * to a user gives its position, and changes no other job. A job that has become the head of its group since then is
+ * known by its time of adding.
+ */
+export function checkPosition(keys: JobKeys | undefined, position: string | undefined): void {
+  if (position === undefined || keys?.name.startsWith(position) === true) return;
+  const addedMs = keys && addedTimeIn(keys.name);
+  if (addedMs !== timeIn(keys?.name ?? '') && addedMs === timeIn(position)) return;
+  throw new ClientError('CONDITION_FAILED', 'the job has changed or is gone, so nothing was done');
+}
+
+/** Only a worker that takes the job writes both keys at once. */
+export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined): boolean {
+  return tries !== undefined && mark?.modRevision === tries.modRevision;
+}
+
+/** Leaves the jobs that replace it; see `removeJob` in `chains.ts`. */
+export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<Removal> {
+  const { deadline } = call;
+  const { kv } = call.deps;
+  for (;;) {
+    const { keys, pointer } = await findJob(call, id);
+    checkPosition(keys, position);
+    if (keys === undefined) return 'missing';
+    // A worker that takes the job after this read writes `tries`, and so fails the comparison.
+    const tries = await kv.get(keys.tries, deadline.step());
+    if (isHeld(await kv.get(keys.mark, deadline.step()), tries)) return 'held';
+    const txn = kv.txn().if(keys.tries, 'modRevision', '=', tries?.modRevision ?? 0);
+    for (const key of keysToDelete(keys)) txn.delete(key);
+    // `runNow` and `replace` can give a job its first pointer.
+    txn.if(pointerOf(call.prefix, id), 'modRevision', '=', pointer?.modRevision ?? 0);
+    if (pointer !== undefined) txn.delete(pointer.key).delete(keys.result);
+    const [advance] = keys.group === undefined ? [] : await readAdvances(call, [keys]);
+    if (advance?.revision) writeAdvance(txn, advance);
+    const { succeeded, results, cleanUp } = await commitRemoval(kv, txn, [keys], deadline);
+    await cleanUp;
+    const ofValue = results.slice(0, keys.parked === undefined ? 2 : 3) as DeleteResult[];
+    if (succeeded) return ofValue.some(({ deleted }) => deleted) ? 'removed' : 'missing';
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * The read-only calls of a queue: `counts`, `get` and `list`.
+ *
+ * No key stores a job's state. It follows from several keys: for example, a job whose mark has a lease is active, and
+ * one whose mark has a ttl is delayed. So each call reads them as one snapshot, at one revision.
+ */
+import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
+import { checkOptions, shownOption } from '../../../base/call-options-check.js';
+import { invalidArgument } from '../../../base/errors.js';
+import type { KeyValue } from '../../../base/key-value.js';
+import type { CallOptions } from '../../../kv/call-options.js';
+import { wallMs } from '../../recipe.js';
+import { findCurrentJob } from '../adding/chains.js';
+import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from '../formats/job-keys.js';
+import { type Found, JobSearch, type KeyReader } from './job-search.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
+import type { QueueStore } from './queue-store.js';
+import { isHeld } from '../managing/stored-jobs.js';
+import { letterOf } from '../formats/stored-values.js';
+
+/** How many jobs a queue has in each state. */
+export interface QueueCounts {
+  /** Available to workers, or behind an earlier job of their group. */
+  readonly waiting: number;
+  /** Waiting for their delay to end, or for their next attempt. */
+  readonly delayed: number;
+  /** Held by a worker. */
+  readonly active: number;
+  /** Dead letters. */
+  readonly dead: number;
+}
+
+/** See {@link QueueCounts}. A job that is done has no state, because it is deleted. */
+export type JobState = keyof QueueCounts;
+
+/** A job as `get` or `list` has read it. Points in time are in milliseconds since 1970. */
+export interface JobInfo<T = unknown> {
+  /** The id that `add` returned. */
+  readonly id: string;
+  /** Its state when it was read. */
+  readonly state: JobState;
+  /** What was passed to `add`. */
+  readonly value: T;
+  /** The `group` that `add` was given, if any. */
+  readonly group?: string;
+  /** From 0 to 9; higher ones come first. */
+  readonly priority: number;
+  /** When a delayed job becomes available, or when any other first did. Missing if its key was written by hand. */
+  readonly dueAtMs?: number;
+  /** The attempts so far, including one that is running. Missing for a dead letter. */
+  readonly attemptsMade?: number;
+  /** The job's own option, if `add` was given one. */
+  readonly attempts?: number;
+  /** The job's own option in milliseconds, if `add` was given one. */
+  readonly backoff?: number;
+  /** Of a dead letter, or of a job in a backoff if there was room: why the last attempt failed. */
+  readonly error?: string;
+  /** When that was. Can be missing. */
+  readonly failedAtMs?: number;
+  /** Of a dead letter: the stack of that error, if it had one and there was room. */
+  readonly stack?: string;
+  /** Of an active job: what it last passed to `job.progress`. */
+  readonly progress?: unknown;
+}
+
+/** The options of a queue's `list`. */
+export interface JobListOptions extends CallOptions {
+  /** The most jobs in the page, up to 1,000. Default 100. */
+  readonly limit?: number | undefined;
+  /** The cursor of the page before. It never expires. */
+  readonly cursor?: string | undefined;
+}
+
+/** The result of a queue's `list`. */
+export interface JobPage<T = unknown> {
+  /** In the order of delivery. Jobs that wait behind another of their group come last, sorted by group. */
+  readonly jobs: readonly JobInfo<T>[];
+  /** Pass it to `list` for the next page. Undefined on the last. */
+  readonly cursor: string | undefined;
+}
+
+/** Makes the `value` or the `progress` of a {@link JobInfo}. */
+type ToValue<T> = (json: string, keys: JobKeys) => T;
+
+export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satisfies readonly JobState[];
+const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', 'signal', 'timeoutMs']);
+const PAGE_JOBS = 100;
+export const PAGE_JOBS_MAX = 1_000;
+/** For the command: the text of each job's `value`, with its numbers as they are stored. */
+export const storedTexts = new WeakMap<JobInfo, string>();
+
+export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCounts> {
+  const { deps, prefix, deadline } = call;
+  const revision = await revisionOf(call);
+  const count = async (kind: QueuePart): Promise<number> =>
+    deps.countShallow({ prefix: queueKey(prefix, kind), revision, ...deadline.step() });
+  const [jobs, parked, marks, active, dead, oversized] = await Promise.all([
+    count('jobs'),
+    count('parked').catch(ifParkedIsDenied(0)),
+    count('marks'),
+    heldJobs(call, revision),
+    count('dead'),
+    count('oversized'),
+  ]);
+  // Keys that were deleted by hand can leave others behind.
+  const marked = Math.min(jobs, marks);
+  const held = Math.min(marked, active.length);
+  return { waiting: jobs - marked + parked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
+}
+
+export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
+  return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
+}
+
+export async function getJob<T>(
+  call: QueueCall<QueueStore>,
+  id: string,
+  toValue: ToValue<T>,
+  toProgress?: ToValue<unknown>,
+): Promise<JobInfo<T> | undefined> {
+  const revision = await revisionOf(call);
+  const { keys } = await findCurrentJob(call, id, revision);
+  if (keys === undefined) return undefined;
+  const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
+  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue, toProgress);
+}
+
+export function checkListArguments(state: JobState, options: JobListOptions): void {
+  if (!jobStates.includes(state)) {
+    throw invalidArgument('state', `the state is ${JSON.stringify(state)}; allowed: ${jobStates.join(', ')}`);
+  }
+  checkOptions(options, listNames);
+  const { limit = PAGE_JOBS, cursor = '' } = options;
+  if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_JOBS_MAX) {
+    throw invalidArgument('limit', `limit is ${shownOption(limit)}; allowed: an integer from 1 to ${PAGE_JOBS_MAX}`);
+  }
+  if (typeof cursor !== 'string') {
+    throw invalidArgument('cursor', `cursor is of type ${typeof cursor}; allowed: the cursor of the page before`);
+  }
+}
+
+/** The cursor is the name of the last job. */
+export async function listJobs<T>(
+  call: QueueCall<QueueStore>,
+  state: JobState,
+  options: JobListOptions,
+  toValue: ToValue<T>,
+  toProgress?: ToValue<unknown>,
+): Promise<JobPage<T>> {
+  const { limit = PAGE_JOBS, cursor = '' } = options;
+  const revision = await revisionOf(call);
+  const search = new JobSearch(readerAt(call, revision), call.prefix);
+  const found =
+    state === 'active'
+      ? (await heldJobs(call, revision)).filter(({ name }) => name > cursor).sort((a, b) => (a.name < b.name ? -1 : 1))
+      : await search[state](limit + 1, `${cursor}\0`);
+  if (state === 'waiting') found.push(...(await search.parked(limit + 1 - found.length, `${cursor}\0`)));
+  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue, toProgress)));
+  return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
+}
+
+/** A list waits until its expired keys are deleted. That matters for marks, but results expire all the time. */
+export async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStore>): Promise<number> {
+  const any = deps.kv.list({ prefix: queueKey(prefix, 'marks'), limit: 1, keysOnly: true, ...deadline.step() });
+  await any.toArray();
+  return any.revision();
+}
+
+export function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): KeyReader {
+  return {
+    async list(range, limit) {
+      const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
+      const isParked = range.start.startsWith(queueKey(prefix, 'parked'));
+      const rows = await (isParked ? list.toArray().catch(ifParkedIsDenied([])) : list.toArray());
+      return rows.map((row) => ({ key: row.keyText(), expiresAtMs: row.expiresAtMs, modRevision: row.modRevision }));
+    },
+    count: async (range) => kv.count({ prefix, ...range, revision, ...deadline.step() }),
+  };
+}
+
+/** A role with a grant for each folder may have none for `parked`. The dashboard's errors have a code, but another class. */
+function ifParkedIsDenied<Empty>(empty: Empty): (error: Error & { readonly code?: unknown }) => Empty | Promise<never> {
+  return (error) => (error.code === 'PERMISSION_DENIED' ? empty : Promise.reject(error));
+}
+
+/** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
+async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): Promise<Found[]> {
+  const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
+  const taken = claims.flatMap((row) => {
+    const token = nameIn(row.keyText(), queueKey(prefix, 'active'));
+    const names = token === undefined ? [] : row.text().split('/');
+    return names.map((name) => ({ token, name }));
+  });
+  const keys = taken.map(({ name }) => queueKey(prefix, 'marks', name));
+  const marks = await kv.getMany(keys, { revision, ...deadline.step() });
+  return taken.filter(({ token }, at) => marks[at]?.text() === token);
+}
+
+async function infoOf<T>(
+  call: QueueCall<QueueStore>,
+  revision: number,
+  { name, expiresAtMs }: Found,
+  toValue: ToValue<T>,
+  toProgress: ToValue<unknown> = toValue,
+): Promise<JobInfo<T> | undefined> {
+  const { deps, prefix, deadline } = call;
+  const keys = keysOf(prefix, name);
+  const wanted = [keys.job, keys.dead, keys.mark, keys.tries, keys.uncounted, keys.options];
+  if (keys.parked !== undefined) wanted.push(keys.parked);
+  const [job, dead, mark, tries, uncounted, options, parked] = await deps.kv.getMany(wanted, {
+    revision,
+    ...deadline.step(),
+  });
+  const letter = dead && letterOf(dead.text());
+  const json = letter?.json ?? (job ?? parked)?.text();
+  if (json === undefined) return undefined;
+  const { priority, dueAtMs } = placeOf(keys.name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
+  const failure = letter ?? (mark && letterOf(mark.text()));
+  const [progress] = isHeld(mark, tries)
+    ? await deps.kv.getMany([keys.progress], { revision, ...deadline.step() })
+    : [];
+  const details = {
+    group: keys.group,
+    dueAtMs: expiresAtMs ?? dueAtMs,
+    attemptsMade: letter ? undefined : triesOf(tries, uncounted).counted,
+    ...ownOptionsOf(options),
+    error: failure?.error,
+    failedAtMs: failure?.failedAtMs,
+    stack: failure?.stack,
+    progress: progress && toProgress(progress.text(), keys),
+  };
+  const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
+  const info: JobInfo<T> = {
+    id: keys.id,
+    state: letter ? 'dead' : stateOf(mark, tries),
+    value: toValue(json, keys),
+    priority,
+    ...known,
+  };
+  storedTexts.set(info, json);
+  return info;
+}
+
+function stateOf(mark: KeyValue | undefined, tries: KeyValue | undefined): JobState {
+  if (mark === undefined) return 'waiting';
+  return isHeld(mark, tries) ? 'active' : 'delayed';
+}

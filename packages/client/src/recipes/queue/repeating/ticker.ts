@@ -1,0 +1,235 @@
+/**
+ * The scheduler of repeating jobs: when a run (a *tick*) is due, it adds an ordinary job for it.
+ *
+ * Every worker runs a scheduler, and there is no leader election, but each tick must add only one job. So one
+ * transaction does a compare-and-swap on the key of the repeating job: it adds the job and stores the following tick.
+ * Exactly one worker succeeds.
+ *
+ * To avoid a thundering herd at each tick, a worker that has lost all ticks of a round becomes a standby, which only
+ * tries a tick that is overdue. The winner goes on, so a tick is late only after that worker has stopped, or has lost a
+ * round to `repeat` or `removeRepeating`. A worker begins with one tick in a round, and doubles that number while it
+ * loses none.
+ *
+ * Standbys in the same client need not wait that long: when the winner stops, it tells them, and they compete again.
+ */
+import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { toBytes, toText } from '../../../base/bytes.js';
+import { Deferred } from '../../../base/deferred.js';
+import type { ClientClock } from '../../../base/deps.js';
+import { ClientError, invalidArgument } from '../../../base/errors.js';
+import { exactJson } from '../../../base/json-integers.js';
+import type { KeyValue } from '../../../base/key-value.js';
+import { checkedMs } from '../../../kv/call-options.js';
+import { type LiveKeys, liveKeys, type Rows } from '../../live-keys.js';
+import { pause, type RecipeDeps, wallMs } from '../../recipe.js';
+import { Deadline } from '../helpers/deadline.js';
+import { keysOf, nameIn, pointerOf } from '../formats/job-keys.js';
+import { type JobSettings, settingsOf } from '../adding/new-job.js';
+import { type QueueCall, queuePrefix, withPrefix } from '../formats/queue-prefix.js';
+import { checkSchedule, nextTick } from './schedule.js';
+import { repeatOf } from '../formats/stored-values.js';
+import { type Entry, Timetable } from './timetable.js';
+import { TxnAdder } from '../adding/txn-adder.js';
+
+interface Tick {
+  readonly name: string;
+  readonly id: string;
+  readonly skipsOverlap: boolean;
+  readonly json: Uint8Array;
+  readonly settings: JobSettings;
+  /** The next value of the key. */
+  readonly following: string;
+}
+
+/** Timers don't notice when the wall clock is set, or the machine is suspended. */
+const SLEEP_MS_MAX = 3_600_000;
+const TICKS_AT_ONCE = 32;
+/** A tick is overdue after this time, or half the shortest interval. Both end before the next tick, so none is missed. */
+const OVERDUE_MS = 500;
+/** How many ids that begin like those of ticks are read, to find one that is. */
+const IDS_READ = 8;
+const tickTime = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/;
+
+export class Ticker {
+  /** The running tickers of each queue, by the clock that all views of a client share. */
+  static readonly #running = new WeakMap<ClientClock, Map<string, Set<Ticker>>>();
+
+  readonly #deps: RecipeDeps;
+  readonly #name: string;
+  readonly #adder: TxnAdder;
+  /** The modRevision of each invalid key, so that it is reported once, and does not stop the others. */
+  readonly #reported = new Map<string, number>();
+  #roundSize = 1;
+  /** While it stands by: when it has lost its last round. */
+  #lostAtMs: number | undefined = undefined;
+  /** Whether a winner has stopped since this round began, so that losing it is no reason to stand by. */
+  #hasWinnerStopped = false;
+  /** Ends the sleep between two rounds. */
+  #change = new Deferred<void>();
+
+  constructor(deps: RecipeDeps, name: string) {
+    this.#deps = deps;
+    this.#name = name;
+    this.#adder = new TxnAdder(deps, name);
+  }
+
+  /** Ends only with an error, which is CANCELLED once the signal aborts. After any other, call it again. */
+  async run(signal: AbortSignal): Promise<void> {
+    const deps = this.#deps;
+    const stop = new AbortController();
+    const stopListening = deps.aborts.listen(signal, () => stop.abort());
+    const deadline = new Deadline(deps, { signal: stop.signal });
+    const folder = async (): Promise<string> => queueKey(await queuePrefix(deps, this.#name, deadline), 'repeat');
+    let live: LiveKeys | undefined;
+    // A new list replaces the table only when it is complete.
+    let table = new Timetable();
+    let listed = table;
+    const newRows = (): Rows => {
+      listed = new Timetable();
+      return { rows: new Map(), apply: (changes) => changes.forEach(({ key, kv }) => listed.set(toText(key), kv)) };
+    };
+    const follow = async (): Promise<void> => {
+      for await (live of liveKeys(deps, folder, stop.signal, { newRows })) {
+        if (table !== listed) for (const key of this.#reported.keys()) if (!listed.get(key)) this.#reported.delete(key);
+        table = listed;
+        this.#change.resolve();
+      }
+    };
+    const tick = async (): Promise<void> => {
+      while (!stop.signal.aborted) {
+        const change = new Deferred<void>();
+        this.#change = change;
+        const sleepMs = live && (await this.#addDue(table, live, deadline));
+        if (sleepMs !== 0) await (sleepMs === undefined ? change.promise : pause(deps, sleepMs, change.promise));
+      }
+    };
+    const leave = this.#join();
+    const loops = [follow(), tick()];
+    try {
+      await Promise.all(loops);
+    } finally {
+      stopListening();
+      stop.abort();
+      this.#change.resolve();
+      await Promise.allSettled(loops);
+      leave();
+    }
+  }
+
+  /** Returns the function that leaves the other tickers of the queue, and hands the ticks over to them. */
+  #join(): () => void {
+    const { clock, keyspace, prefix } = this.#deps;
+    const key = `${keyspace}/${prefix.prefix('').join()}/${this.#name}`;
+    const queues = Ticker.#running.get(clock) ?? new Map<string, Set<Ticker>>();
+    const tickers = queues.get(key) ?? new Set();
+    Ticker.#running.set(clock, queues.set(key, tickers.add(this)));
+    return () => {
+      tickers.delete(this);
+      if (tickers.size === 0) queues.delete(key);
+      if (this.#lostAtMs === undefined) for (const other of tickers) other.#compete();
+      this.#lostAtMs = undefined;
+    };
+  }
+
+  #compete(): void {
+    this.#hasWinnerStopped = true;
+    this.#lostAtMs = undefined;
+    this.#change.resolve();
+  }
+
+  /** Resolves with the time until the next call is needed. Undefined: only after a change. */
+  async #addDue(table: Timetable, live: LiveKeys, deadline: Deadline): Promise<number | undefined> {
+    if (live.history !== this.#deps.history()) return undefined;
+    const size = this.#roundSize;
+    const first = table.first(size);
+    const ignored = first.filter(
+      ({ key, row }) => nameIn(key, live.prefix) === undefined || this.#reported.get(key) === row.modRevision,
+    );
+    for (const { key } of ignored) table.set(key, undefined);
+    if (ignored.length > 0) return 0;
+    const nowMs = wallMs(this.#deps);
+    const sleepMs = this.#sleepMs(table, nowMs);
+    if (sleepMs !== 0) return sleepMs;
+    const ticks = first
+      .filter(({ dueAtMs }) => dueAtMs <= nowMs)
+      .map((entry) => ({ entry, ...this.#tickOf(entry.row, live, nowMs) }));
+    const add = async ({ entry, ...tick }: Tick & { readonly entry: Entry }): Promise<boolean> => {
+      const { key, row } = entry;
+      const { id, json, settings, following, skipsOverlap } = tick;
+      const txn = this.#deps.kv.txn().if(row.key, 'modRevision', '=', row.modRevision);
+      const isSkipped =
+        skipsOverlap && (await withPrefix(this.#deps, this.#name, deadline, (call) => overlaps(call, tick)));
+      if (!isSkipped) await this.#adder.add(txn, { id, json }, settings, { deadline });
+      if (live.history !== this.#deps.history() || table.get(key) !== entry) return false;
+      const { succeeded, results } = await txn
+        .set(row.key, following)
+        .get(row.key)
+        .else()
+        .get(row.key)
+        .commit(deadline.step());
+      // So the ticks go on while the watch is behind.
+      if (table.get(key) === entry) table.set(key, succeeded ? results[1] : results[0]);
+      return succeeded;
+    };
+    // This stays after an error, so that a tick that always fails does not stop those behind it.
+    this.#roundSize = TICKS_AT_ONCE;
+    this.#hasWinnerStopped = false;
+    const wins = await Promise.all(ticks.map(add));
+    this.#roundSize = wins.includes(false) ? 1 : Math.min(2 * size, TICKS_AT_ONCE);
+    this.#lostAtMs = wins.includes(true) || this.#hasWinnerStopped ? undefined : this.#deps.clock.nowMs();
+    return 0;
+  }
+
+  /** The time until the next round. Undefined if there are no repeating jobs. */
+  #sleepMs(table: Timetable, nowMs: number): number | undefined {
+    const [first] = table.first(1);
+    if (first === undefined) return undefined;
+    let ms = first.dueAtMs - nowMs;
+    // In a backlog, all ticks are overdue, so the time also counts from the lost round.
+    if (this.#lostAtMs !== undefined)
+      ms = Math.max(ms, this.#lostAtMs - this.#deps.clock.nowMs()) + Math.min(OVERDUE_MS, table.everyMsMin / 2);
+    return Math.max(0, Math.ceil(Math.min(SLEEP_MS_MAX, ms)));
+  }
+
+  /** Missed ticks become one job, with the time of the first. */
+  #tickOf(row: KeyValue, { prefix }: LiveKeys, nowMs: number): Tick {
+    const name = unescapeName(row.keyText().slice(prefix.length));
+    try {
+      const repeat = repeatOf(row.text());
+      if (repeat === undefined) throw invalidArgument('value', 'its key has no valid value; call repeat() again');
+      const schedule = checkSchedule(
+        repeat.every === undefined ? repeat : { ...repeat, every: checkedMs(repeat.every) },
+      );
+      return {
+        name,
+        skipsOverlap: repeat.overlap === 'skip',
+        id: `${name}@${new Date(repeat.nextAtMs).toISOString()}`,
+        json: toBytes('value', exactJson(repeat.value)),
+        settings: settingsOf({ ...repeat, backoff: checkedMs(repeat.backoff) }),
+        following: exactJson({ ...repeat, nextAtMs: nextTick(schedule, nowMs, repeat.nextAtMs) }),
+      };
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      this.#reported.set(row.keyText(), row.modRevision);
+      throw invalidArgument('repeat', `this worker skips the repeating job ${JSON.stringify(name)}: ${error.message}`);
+    }
+  }
+}
+
+/**
+ * Whether the job of the last tick is waiting, delayed or active. It is found by its id, so it does not matter which
+ * version has added it, or with which schedule. After a wrong clock, its time can be later than that of this tick.
+ */
+async function overlaps({ deps: { kv }, prefix, deadline }: QueueCall, { name, id }: Tick): Promise<boolean> {
+  const [first, own] = [pointerOf(prefix, `${name}@`), pointerOf(prefix, id)];
+  const isUnfinished = async (start: string, end: string): Promise<boolean> => {
+    const rows = await kv.list({ start, end, reverse: true, limit: IDS_READ, ...deadline.step() }).toArray();
+    const last = rows.find((row) => tickTime.test(row.keyText().slice(first.length)));
+    if (last === undefined) return false;
+    const keys = keysOf(prefix, last.text());
+    const [job, dead] = await kv.getMany([keys.job, keys.dead], { revision: last.revision, ...deadline.step() });
+    return job !== undefined && dead === undefined;
+  };
+  // A colon comes after all digits.
+  return (await Promise.all([isUnfinished(`${first}0`, own), isUnfinished(own, `${first}:`)])).includes(true);
+}

@@ -1,0 +1,343 @@
+/**
+ * Writes the outcomes of attempts (done, retry, dead letter) to the store: the queue's acknowledgements.
+ *
+ * A transaction for each job would limit the throughput, so outcomes that are reported together are batched. If the
+ * worker is about to claim more jobs, the first batch of finished jobs is piggybacked on that transaction. Jobs with
+ * adjacent keys are deleted as one range.
+ *
+ * A worker may have lost a job without knowing it. So each write is fenced: it succeeds only if the job still has this
+ * worker's mark (its lock), or if the mark has expired and nobody has taken the job since. If one job fails that check,
+ * the batch is sent again job by job, and only that job gets CONDITION_FAILED.
+ *
+ * The end of a group's first job also advances the group (`groups.ts`). That needs a read first, which is batched, too.
+ */
+import { isContentRefused, isTransient, mayHaveHappened } from '../../../base/error-kinds.js';
+import { ClientError } from '../../../base/errors.js';
+import { checkedMs } from '../../../kv/call-options.js';
+import type { DeleteResult } from '../../../kv/key-calls.js';
+import type { Span, TxnBuilder } from '../../../kv/txn.js';
+import type { RecipeDeps } from '../../recipe.js';
+import { Batcher, chunksOf, type Size } from '../helpers/batches.js';
+import { readFate, tidyAfter, usualFate } from '../adding/chains.js';
+import { Deadline } from '../helpers/deadline.js';
+import { type Advance, readAdvances, writeAdvance } from '../groups/groups.js';
+import type { Change, Hold } from './hold.js';
+import { type JobKeys, keysToDelete } from '../formats/job-keys.js';
+import { removeOrderKeys } from '../adding/order-keys.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
+
+export interface TakerState {
+  /** It may be about to use the lease, even if its last caller has left. */
+  isRunning(): boolean;
+  hasWaiters(): boolean;
+  isClaiming(): boolean;
+}
+
+interface Ending {
+  readonly hold: Hold;
+  readonly change: Change;
+  advance?: Advance | undefined;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * What a transaction expects of the jobs that it ends. `marked`: they still have our marks. `neighbours`: they do, and
+ * there are no other keys between them. `untouched`: they have no marks, but nobody has taken them.
+ */
+type State = 'marked' | 'neighbours' | 'untouched';
+
+/** Endings that fit into one transaction. */
+interface Batch {
+  readonly endings: readonly Ending[];
+  readonly state: State;
+}
+
+type Answer = Awaited<ReturnType<TxnBuilder['commit']>>;
+
+/** From this number on, jobs that follow each other are compared and deleted as a range. */
+export const RUN_JOBS_MIN = 8;
+/** The operations of a claim, and those that delete the ranges of a run. */
+const SPARE_OPERATIONS = 5;
+/** Like takes: otherwise one half of a worker would wait a round trip for the other. */
+const BATCHES_MAX = 2;
+/** For this many microtasks, endings wait for a claim to take them along. */
+const HOPS_MAX = 40;
+
+export class Endings {
+  readonly #deps: RecipeDeps;
+  readonly #taker: TakerState;
+  readonly #endedMembers = new Batcher(tidyAfter);
+  readonly #heads = new Batcher<Ending>((endings) => this.#readAdvances(endings), BATCHES_MAX);
+  #waiting: Ending[] = [];
+  #batches = 0;
+
+  constructor(deps: RecipeDeps, taker: TakerState) {
+    this.#deps = deps;
+    this.#taker = taker;
+  }
+
+  /** Rejects with CONDITION_FAILED if another worker has taken the job. */
+  send(hold: Hold, change: Change): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const ending = { hold, change, resolve, reject };
+      if (leavesGroup(ending)) this.#heads.push(ending);
+      else this.#push(ending);
+    });
+  }
+
+  /**
+   * Begins a transaction with the first jobs that are done, and lets `commit` add a claim. These jobs can make its
+   * comparisons false. Unless it succeeds, they are ended without it.
+   */
+  async sendWith(commit: (txn: TxnBuilder) => Promise<Answer>): Promise<Answer> {
+    const history = this.#deps.history();
+    const [batch] = batchesOf(
+      this.#waiting.filter((ending) => isDone(ending) && ending.hold.claim.history === history),
+    );
+    if (batch === undefined) return commit(this.#deps.kv.txn() as TxnBuilder);
+    const { endings, state } = batch;
+    const sent = new Set(endings);
+    this.#waiting = this.#waiting.filter((ending) => !sent.has(ending));
+    try {
+      const answer = await this.#commit(endings, state, commit);
+      if (!answer.succeeded) void this.#endTogether(endings, state);
+      return answer;
+    } catch (error) {
+      if (isTransient(error) || mayHaveHappened(error)) for (const { reject } of endings) reject(error);
+      else void this.#endTogether(endings, state);
+      throw error;
+    }
+  }
+
+  #push(ending: Ending): void {
+    if (this.#waiting.push(ending) === 1 && this.#batches < BATCHES_MAX) void this.#run();
+  }
+
+  /** Never rejects. The queue can only have had another prefix in an earlier history, whose jobs cannot be ended. */
+  async #readAdvances(endings: readonly Ending[]): Promise<void> {
+    const { hold } = endings.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
+    try {
+      const heads = endings.map((each) => each.hold.keys);
+      const advances = hold && (await readAdvances(callFor(this.#deps, hold), heads));
+      for (const [at, ending] of endings.entries()) this.#push({ ...ending, advance: advances?.[at] });
+    } catch (error) {
+      for (const { reject } of endings) reject(error);
+    }
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    this.#batches += 1;
+    while (this.#waiting.length > 0) {
+      let hops = 0;
+      do await Promise.resolve();
+      while (++hops < HOPS_MAX && this.#waiting.length > 0 && this.#taker.isClaiming() && this.#taker.hasWaiters());
+      const batches = batchesOf(this.#waiting.splice(0));
+      await Promise.all(batches.map(({ endings, state }) => this.#endTogether(endings, state)));
+    }
+    this.#batches -= 1;
+  }
+
+  /** Never rejects. If the jobs can't end together, each gets its own result. */
+  async #endTogether(endings: readonly Ending[], state: State): Promise<void> {
+    const single = endings.length === 1 ? endings[0] : undefined;
+    try {
+      do {
+        if (await this.#commitAlone(endings, state)) return;
+        if (single !== undefined && (await this.#commitAlone(endings, 'untouched'))) return;
+      } while (
+        single !== undefined &&
+        (await (leavesGroup(single) ? this.#hasNewAdvance(single) : this.#hasNewFate(single)))
+      );
+      for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
+    } catch (error) {
+      if (single?.hold.fate?.link !== undefined && isContentRefused(error)) {
+        single.hold.fate = { ...single.hold.fate, link: undefined };
+        return this.#endTogether(endings, state);
+      }
+      if (endings.length === 1 || !isContentRefused(error)) return endings.forEach(({ reject }) => reject(error));
+    }
+    if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending], 'marked')));
+  }
+
+  /** Whether the ending may have failed because its job was replaced, or its successor removed. */
+  async #hasNewFate({ hold, change }: Ending): Promise<boolean> {
+    if (change.isSuccess === true) return false;
+    const before = hold.fate ?? usualFate(hold.keys);
+    hold.fate = await readFate(callFor(this.#deps, hold), hold.keys);
+    return JSON.stringify(hold.fate.compares) !== JSON.stringify(before.compares);
+  }
+
+  /** Whether the ending may have failed because a job was added to its group, or removed. */
+  async #hasNewAdvance(ending: Ending): Promise<boolean> {
+    const { hold, advance: before } = ending;
+    const [advance] = await readAdvances(callFor(this.#deps, hold), [hold.keys]);
+    ending.advance = advance;
+    return advance?.revision !== before?.revision || advance?.next?.row.keyText() !== before?.next?.row.keyText();
+  }
+
+  #tidy(hold: Hold, revision: number): Promise<void> {
+    const call = callFor(this.#deps, hold);
+    return new Promise((onTidied) => this.#endedMembers.push({ call, keys: hold.keys, revision, onTidied }));
+  }
+
+  async #commitAlone(endings: readonly Ending[], state: State): Promise<boolean> {
+    // In another history, the same revision may belong to the mark of another worker.
+    if (endings.some(({ hold }) => hold.claim.history !== this.#deps.history())) {
+      if (endings.length > 1) return false;
+      throw this.#deps.historyEnded('this worker no longer holds the job; if the job is still there, it runs again');
+    }
+    return (await this.#commit(endings, state, (txn) => txn.commit())).succeeded;
+  }
+
+  async #commit(
+    endings: readonly Ending[],
+    state: State,
+    commit: (txn: TxnBuilder) => Promise<Answer>,
+  ): Promise<Answer> {
+    const { kv } = this.#deps;
+    const txn = kv.txn() as TxnBuilder;
+    // First, so that their results are easy to find.
+    const unlinked = endings.filter(deletesLink);
+    for (const { hold } of unlinked) txn.delete(hold.keys.link);
+    for (const ending of endings) {
+      const { keys, revision, fate } = ending.hold;
+      const change = changeOf(ending);
+      if (change.isSuccess !== true) {
+        for (const [key, target, known] of (fate ?? usualFate(keys)).compares) txn.if(key, target, '=', known);
+      }
+      if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
+      else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
+      for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl: checkedMs(ttl) });
+      if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: checkedMs(change.result.ttl) });
+      for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, keys, change);
+      if (ending.advance !== undefined) writeAdvance(txn, ending.advance);
+      if (!change.deletesJob || state === 'neighbours') continue;
+      for (const key of [keys.job, keys.mark, keys.tries]) deleteKey(txn, key, keys, change);
+    }
+    const gone = endings.filter((ending) => changeOf(ending).deletesJob).map(({ hold }) => hold.keys);
+    if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
+    const removeShared = removeOrderKeys(kv, txn, gone);
+    const answer = await commit(txn);
+    const cleanUp = removeShared(answer);
+    const deletions: readonly DeleteResult[] = answer.results;
+    const members = answer.succeeded
+      ? [...unlinked.filter((_, at) => deletions[at]?.deleted), ...endings.filter(dropsJob)]
+      : [];
+    const tidying = members.map(({ hold }) => this.#tidy(hold, answer.revision));
+    // A worker that goes on need not wait for this. Any other program may be about to end.
+    if (!this.#taker.hasWaiters()) for (const task of [cleanUp, ...tidying]) await task;
+    if (answer.succeeded) for (const { resolve } of endings) resolve();
+    return answer;
+  }
+}
+
+export function callFor(deps: RecipeDeps, { claim }: Hold): QueueCall {
+  return { deps, prefix: claim.shared.prefix, deadline: new Deadline(deps) };
+}
+
+/** Each successor has a pointer, so the many jobs without an id are spared this operation. */
+function deletesLink({ hold, change }: Ending): boolean {
+  return change.isSuccess === true && hold.keys.pointer !== undefined && hold.keys.group === undefined;
+}
+
+function leavesGroup({ hold, change }: Ending): boolean {
+  return hold.keys.group !== undefined && change.deletesJob === true;
+}
+
+function dropsJob({ hold, change }: Ending): boolean {
+  return change.isSuccess !== true && hold.fate?.dropsJob === true;
+}
+
+function changeOf(ending: Ending): Change {
+  if (!dropsJob(ending)) return ending.change;
+  const { keys, fate } = ending.hold;
+  const deletes = new Set([...ending.change.deletes, ...keysToDelete(keys, ['waiting', 'id'])]);
+  for (const key of [keys.job, keys.mark, keys.tries, keys.order]) deletes.delete(key);
+  const sets = fate?.link === undefined ? [] : [{ key: keys.link, value: fate.link }];
+  return { sets, deletes: [...deletes], deletesJob: true };
+}
+
+/**
+ * At a quota, a transaction gets the room of the single keys that it deletes, and more if one has a lease. A result may
+ * only take the room of its job, so the keys from the workers' reserve are deleted as ranges.
+ * See "Full nodes" in `README.md`.
+ */
+function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobKeys, { result }: Change): void {
+  if (result === undefined || key === job || key === pointer || key === options) txn.delete(key);
+  else txn.deleteAll([key, key]);
+}
+
+/** Whether it only deletes, and so cannot keep a claim from finding room. */
+function isDone({ hold, change: { deletesJob, sets, result } }: Ending): boolean {
+  return deletesJob === true && sets === undefined && result === undefined && hold.keys.group === undefined;
+}
+
+function batchesOf(endings: readonly Ending[]): Batch[] {
+  const batches: Batch[] = [];
+  const add = (some: readonly Ending[], state: State): void => {
+    for (const chunk of chunksOf(some, (ending) => sizeOf(ending, state), SPARE_OPERATIONS))
+      batches.push({ endings: chunk, state });
+  };
+  const others: Ending[] = [];
+  for (const run of runsOf(endings)) {
+    if (run.length >= RUN_JOBS_MIN) add(run, 'neighbours');
+    else others.push(...run);
+  }
+  // Results are kept apart from the endings that may use the reserve.
+  for (const hasResult of [false, true])
+    add(
+      others.filter(({ change }) => (change.result !== undefined) === hasResult),
+      'marked',
+    );
+  return batches;
+}
+
+/** Splits endings into runs of jobs that are done, were taken together, and followed each other then. */
+function runsOf(endings: readonly Ending[]): Ending[][] {
+  const runs: Ending[][] = [];
+  let last: Hold | undefined;
+  for (const ending of endings) {
+    const { hold } = ending;
+    const run = runs.at(-1) ?? [];
+    const follows = last?.index !== undefined && last.claim === hold.claim && last.index + 1 === hold.index;
+    if (isDone(ending) && follows) run.push(ending);
+    else runs.push([ending]);
+    last = isDone(ending) ? hold : undefined;
+  }
+  return runs;
+}
+
+/** Makes the transaction fail if there are other keys between theirs: of a later job, or of a queue `QUEUE/tries/X`. */
+function deleteNeighbours(txn: TxnBuilder, jobs: readonly JobKeys[], takenAt: number): void {
+  txn.ifAll(spanOf(jobs, 'job'), 'createRevision', '<', takenAt);
+  for (const kind of ['mark', 'tries'] as const) txn.ifAll(spanOf(jobs, kind), 'modRevision', '=', takenAt);
+  for (const kind of ['job', 'mark', 'tries'] as const) txn.deleteAll(spanOf(jobs, kind));
+}
+
+export function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries'): Span {
+  const [first, last] = [jobs[0], jobs.at(-1)];
+  if (first === undefined || last === undefined) throw new ClientError('INTERNAL', 'a range of jobs is empty');
+  return [first[kind], last[kind]];
+}
+
+function sizeOf(ending: Ending, state: State): Size {
+  const { hold } = ending;
+  const { deletes, sets = [], deletesJob, result, isSuccess } = changeOf(ending);
+  // To delete it, or to compare it.
+  const forLink = deletesLink(ending) || isSuccess !== true ? 1 : 0;
+  // One is for the `order` key.
+  const forJob = state === 'neighbours' ? 1 : 4;
+  const forGroup = ending.advance?.size ?? { operations: 0, characters: 0 };
+  const own = (deletesJob ? forJob : 0) + forLink + sets.length + deletes.filter((key) => key !== undefined).length;
+  const operations = own + forGroup.operations;
+  const keyCharacters = (own + 2) * hold.keys.oversized.length;
+  const characters = sets.reduce((sum, { value }) => sum + value.length, keyCharacters + forGroup.characters);
+  if (result === undefined) return { operations, characters };
+  return { operations: operations + 1, characters: 2 * characters + result.json.length };
+}
+
+function takenError({ keys }: Hold): ClientError {
+  return new ClientError('CONDITION_FAILED', `another worker has taken job ${keys.id}, or it was removed`);
+}

@@ -1,0 +1,417 @@
+/**
+ * Locks jobs for a worker and releases them, many in one transaction.
+ *
+ * A job must run on one worker at a time, and become available again if that worker dies. So the worker takes a lock
+ * with a lease, like a job lock in BullMQ or an ephemeral key in etcd. The lock is the key `marks/NAME`, the job's
+ * *mark*. It is only written where there is none, so two workers never hold the same job while both can reach the
+ * servers. All marks of a worker share one lease, so one keep-alive renews them all, and all expire if the worker dies.
+ *
+ * `claim` lets the server choose the jobs, and `take` locks those that the client has chosen. `end` reports how an
+ * attempt went, and retries in an outage. If the answer to a claim is lost, its jobs are unlocked again.
+ *
+ * Longer than 400 lines because taking jobs, ending them and recovering from lost answers share the lease and its count
+ * of jobs.
+ */
+import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { isTransient, mayHaveHappened } from '../../../base/error-kinds.js';
+import { ClientError } from '../../../base/errors.js';
+import type { KeyValue } from '../../../base/key-value.js';
+import { checkedMs } from '../../../kv/call-options.js';
+import type { ClaimRange, ClaimResult } from '../../../kv/claims.js';
+import type { IncrementResult, SetResult } from '../../../kv/key-calls.js';
+import type { Txn, TxnBuilder, TxnRows } from '../../../kv/txn.js';
+import { pause, type RecipeDeps } from '../../recipe.js';
+import { chunksOf } from '../helpers/batches.js';
+import { readFate } from '../adding/chains.js';
+import { callFor, Endings, RUN_JOBS_MIN, spanOf, type TakerState } from '../running/endings.js';
+import type { QueueHead } from './free-jobs.js';
+import { type Change, type Claim, Hold, type SharedLease } from '../running/hold.js';
+import {
+  type JobKeys,
+  keysOf,
+  type OwnOptions,
+  ownOptionsOf,
+  pauseKey,
+  type Tries,
+  triesOf,
+} from '../formats/job-keys.js';
+import { endOf } from '../formats/queue-prefix.js';
+import type { Blocked, RateCounter } from './rate.js';
+
+/** A transaction that is taking jobs. */
+export interface Take {
+  /** The most jobs that it can get. */
+  readonly count: number;
+  /** Empty if the server chooses them. */
+  readonly jobs: readonly JobKeys[];
+  readonly claim: Claim;
+  readonly outcome: Promise<Outcome>;
+}
+
+export interface Outcome {
+  readonly holds: readonly Hold[];
+  /** Whether the server has found fewer jobs than were asked for. */
+  readonly isShort?: boolean;
+  /** If the chosen jobs were not taken: what the queue looks like now. */
+  readonly head?: QueueHead;
+  /** The queue is paused, or its rate is used up. */
+  readonly blocked?: Blocked | undefined;
+}
+
+/** What the answer to a take says about its jobs. The rest has to be read. */
+interface Taken {
+  readonly jobs: readonly { readonly keys: JobKeys; readonly row?: KeyValue | undefined; readonly take?: number }[];
+  readonly revision: number;
+  readonly areNeighbours: boolean;
+  /** The first key with options of any job of the queue. */
+  readonly options?: TxnRows;
+}
+
+/** A transaction that fails lists this many jobs and marks beyond its own, so that the next one can succeed. */
+const HEAD_ROWS = 24;
+/** After a transaction has lost jobs to another worker, this many takes don't overlap, and compare each mark. */
+const CONTENDED_CLAIMS = 16;
+/** The delay before a call is repeated that ends jobs, or gives them back. */
+const REPEAT_MS = 1_000;
+/** With these errors, the servers no longer know their answer to a transaction. */
+const unanswered: ReadonlySet<string> = new Set(['COMPACTED', 'SESSION_EXPIRED']);
+const firstTry: Tries = { counted: 1, ended: 0, failed: 0, wasSpared: false };
+
+export class Claimer {
+  readonly #deps: RecipeDeps;
+  readonly #timeoutMs: number;
+  readonly #taker: TakerState;
+  readonly #endings: Endings;
+  /** The lease for the next jobs. */
+  #current: SharedLease | undefined = undefined;
+  #claims = 0;
+  #contendedUntil = 0;
+
+  constructor(deps: RecipeDeps, timeoutMs: number, taker: TakerState) {
+    this.#deps = deps;
+    this.#timeoutMs = timeoutMs;
+    this.#taker = taker;
+    this.#endings = new Endings(deps, taker);
+  }
+
+  get hasLease(): boolean {
+    return this.#current?.lease.signal.aborted === false;
+  }
+
+  /** The lease for the next take. */
+  async lease(prefix: string): Promise<SharedLease> {
+    if (this.#current?.lease.signal.aborted !== false || this.#current.prefix !== prefix) {
+      const lease = await this.#deps.leaseForJobs({ ttl: checkedMs(this.#timeoutMs), key: prefix });
+      this.#current = { lease, prefix, jobs: 0 };
+    }
+    return this.#current;
+  }
+
+  /** Whether a take with this lease will probably succeed, so that another one can follow before its answer. */
+  expectsSuccess(shared: SharedLease): boolean {
+    return shared === this.#current && !shared.lease.signal.aborted && this.#claims >= this.#contendedUntil;
+  }
+
+  /**
+   * Lets the server choose up to `count` jobs. Its outcome rejects with OUT_OF_BOUNDS if that many exceed the rate.
+   * @param earlier an unanswered take. Unless that has got jobs, this one fails, and so can't overtake.
+   */
+  claim(count: number, shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
+    const { prefix, lease } = shared;
+    const range = rangeOf(prefix);
+    return this.#begin(count, [], shared, async (claim) => {
+      const step = {
+        prefix: range.prefix,
+        marks: range.marks,
+        limit: count,
+        value: claim.token,
+        lease,
+        tries: queueKey(prefix, 'tries'),
+        namesKey: claim.key,
+      };
+      const commit = (txn: TxnBuilder): ReturnType<TxnBuilder['commit']> => {
+        rate?.count(txn, prefix, count);
+        return guarded(txn, prefix, earlier).claim(step).else().get(pauseKey(prefix)).commit();
+      };
+      // A rate can refuse the whole transaction, so it takes no endings along.
+      const answer = await (rate === undefined ? this.#endings.sendWith(commit) : commit(this.#txn()));
+      const { succeeded, revision } = answer;
+      const results: readonly unknown[] = answer.results;
+      if (!succeeded) {
+        // A claim that follows this one fails too, and so on, so the next one must not depend on any.
+        this.#contendedUntil = this.#claims + 1;
+        return { holds: [], blocked: results[0] === undefined ? undefined : { key: pauseKey(prefix), revision } };
+      }
+      const [options, { keys, areNeighbours }] = results.slice(-2) as [TxnRows, ClaimResult];
+      if (rate)
+        await rate.claimed(prefix, {
+          value: (results[0] as IncrementResult).value,
+          revision,
+          unused: count - keys.length,
+        });
+      const jobs = keys.map(({ row, tries }) => ({
+        keys: keysOf(prefix, row.keyText().slice(range.prefix.length)),
+        row,
+        take: tries,
+      }));
+      return {
+        holds: await this.#holdsOf(claim, { jobs, revision, areNeighbours, options }),
+        isShort: jobs.length < count,
+      };
+    });
+  }
+
+  /**
+   * Like {@link Claimer.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone.
+   */
+  take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
+    const [chosen = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 4);
+    return this.#begin(chosen.length, chosen, shared, async (claim) => {
+      const { succeeded, results, revision } = await this.#taking(chosen, claim, earlier, rate).commit();
+      if (!succeeded) {
+        this.#contendedUntil = this.#claims + CONTENDED_CLAIMS;
+        const [paused, marks, jobs] = results as [KeyValue | undefined, TxnRows, TxnRows];
+        const blocked = paused && { key: pauseKey(shared.prefix), revision };
+        return { holds: [], head: { from: chosen[0]?.name ?? '', jobs, marks }, blocked };
+      }
+      const [options, listed, ...sets] = results as [TxnRows, TxnRows, ...SetResult[]];
+      const rows = new Map(listed.rows.map((row) => [row.keyText(), row]));
+      const jobs = chosen.map((keys, at) => ({
+        keys,
+        row: rows.get(keys.job),
+        take: sets[chosen.length + at]?.version ?? 0,
+      }));
+      const areNeighbours = jobs.every(({ row }) => row !== undefined);
+      return { holds: await this.#holdsOf(claim, { jobs, revision, areNeighbours, options }) };
+    });
+  }
+
+  /**
+   * Ends an attempt. While the servers are away, it tries again as long as the lease holds. Rejects with
+   * CONDITION_FAILED if another worker has taken the job.
+   * @param change a function if it needs calls, such as {@link Claimer.ownOptions}
+   */
+  async end(hold: Hold, change: Change | (() => Promise<Change>)): Promise<void> {
+    const { keys, claim } = hold;
+    if (hold.isEnding) {
+      throw new ClientError('CONDITION_FAILED', `done(), retry() or bury() was already called for job ${keys.id}`);
+    }
+    hold.isEnding = true;
+    if (!hold.isOver) claim.open -= 1;
+    const isLast = claim.open === 0;
+    try {
+      if (hold.progress !== undefined) await hold.progress.stop();
+      const known = typeof change === 'function' ? await change() : change;
+      hold.isFreed = known.deletes.includes(keys.mark);
+      const more = [isLast ? claim.key : undefined, hold.progress && keys.progress];
+      const whole = isLast || hold.progress ? { ...known, deletes: [...known.deletes, ...more] } : known;
+      await this.#endings.send(hold, whole).catch((error: unknown) => this.#sendAgain(hold, whole, error));
+    } catch (error) {
+      hold.isEnding = false;
+      const { signal } = claim.shared.lease;
+      void this.#giveBack(claim, () =>
+        this.#txn().if(keys.mark, 'value', '=', claim.token).delete(keys.mark).delete(keys.progress).commit({ signal }),
+      );
+      throw error;
+    } finally {
+      if (!hold.isOver) claim.shared.jobs -= 1;
+      hold.close();
+      this.revokeIfUnused(claim.shared);
+    }
+  }
+
+  /** Gives back a job without counting the attempt. Never rejects: after an error, the job is only freed. */
+  putBack(hold: Hold): Promise<void> {
+    return this.end(hold, hold.undoing()).catch(() => undefined);
+  }
+
+  /** Stores whether the attempt counts if this program dies. False if it no longer holds the job. */
+  async record(hold: Hold, outcome: 'not begun' | 'begun' | 'spared'): Promise<boolean> {
+    const { keys, claim } = hold;
+    const { key, value } = hold.record(outcome);
+    if (hold.isLost) return false;
+    hold.hasRecord = true;
+    return (await this.#txn().if(keys.mark, 'value', '=', claim.token).set(key, value).commit()).succeeded;
+  }
+
+  /** Waits for a moment first, so that a loop that takes its next job at once keeps the lease. */
+  revokeIfUnused(shared = this.#current): void {
+    if (shared === undefined) return;
+    const { lease } = shared;
+    const isUnused = (): boolean =>
+      shared.jobs === 0 && !lease.signal.aborted && !(shared === this.#current && this.#taker.isRunning());
+    if (!isUnused()) return;
+    this.#deps.clock.schedule(0, () => {
+      // If this fails, the lease expires.
+      if (isUnused()) lease.revoke().catch(() => undefined);
+    });
+  }
+
+  #txn(): TxnBuilder {
+    return this.#deps.kv.txn() as TxnBuilder;
+  }
+
+  #begin(count: number, jobs: readonly JobKeys[], shared: SharedLease, send: (claim: Claim) => Promise<Outcome>): Take {
+    this.#claims += 1;
+    const token = `${shared.lease.id}.${this.#claims}`;
+    const key = queueKey(shared.prefix, 'active', token);
+    const claim = { shared, token, key, history: this.#deps.history(), names: [], crashed: [], open: 0 };
+    return { count, jobs, claim, outcome: this.#outcomeOf(claim, send) };
+  }
+
+  async #outcomeOf(claim: Claim, send: (claim: Claim) => Promise<Outcome>): Promise<Outcome> {
+    const { shared } = claim;
+    const release = (): void => {
+      shared.jobs -= 1;
+      this.revokeIfUnused(shared);
+    };
+    shared.jobs += 1;
+    try {
+      const outcome = await send(claim);
+      shared.jobs += outcome.holds.length;
+      release();
+      return outcome;
+    } catch (error) {
+      // The lease has ended on the servers. This tells its other jobs at once, and has nothing else to do.
+      if (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND')
+        shared.lease.revoke().catch(() => undefined);
+      if (claim.names.length > 0 || mayHaveHappened(error))
+        void this.#giveBack(claim, () => this.#undo(claim)).then(release);
+      else release();
+      throw error;
+    }
+  }
+
+  /** The results of success are options, values, marks and tries. Those of failure are the pause, marks and jobs. */
+  #taking(
+    jobs: readonly JobKeys[],
+    { shared: { lease, prefix }, token, key }: Claim,
+    earlier?: Take,
+    rate?: RateCounter,
+  ): Txn {
+    const isContended = this.#claims <= this.#contendedUntil;
+    const txn = guarded(this.#txn(), prefix, earlier);
+    // Usually the jobs are neighbours. Values that this list leaves out are read afterwards.
+    txn.list({ start: jobs[0]?.job, end: `${jobs.at(-1)?.job}\0`, limit: jobs.length });
+    // One comparison is faster than many, but also fails for a marked job in between.
+    if (isContended || jobs.length < RUN_JOBS_MIN) for (const { mark } of jobs) txn.if(mark, 'version', '=', 0);
+    else txn.ifAll(spanOf(jobs, 'mark'), 'version', '=', 0);
+    // Keys in ascending order cost the server less.
+    for (const { job, mark } of jobs) txn.if(job, 'version', '>', 0).set(mark, token, { lease });
+    for (const { tries } of jobs) txn.set(tries, '');
+    txn.set(key, jobs.map(({ name }) => name).join('/'), { lease });
+    rate?.count(txn, prefix, jobs.length);
+    txn.else().get(pauseKey(prefix));
+    const head = { limit: jobs.length + HEAD_ROWS, keysOnly: true };
+    txn.list({ ...head, start: jobs[0]?.mark, end: endOf(queueKey(prefix, 'marks')) });
+    return txn.list({ ...head, start: jobs[0]?.job, end: endOf(queueKey(prefix, 'jobs')) });
+  }
+
+  /** A job that is taken for the first time usually needs no call. */
+  #holdsOf(claim: Claim, { jobs, revision, areNeighbours, options }: Taken): Hold[] | Promise<Hold[]> {
+    const { kv, aborts } = this.#deps;
+    claim.names = jobs.map(({ keys }) => keys.name);
+    claim.open = jobs.length;
+    const unread = options?.rows.length === 0 && !options.more ? null : undefined;
+    const read = async (keys: JobKeys, listed: KeyValue | undefined, index: number | undefined): Promise<Hold> => {
+      const wanted = [keys.tries, keys.uncounted, keys.options, keys.link, ...(listed === undefined ? [keys.job] : [])];
+      const [tries, uncounted, stored, link, row = listed] = await kv.getMany(wanted, { revision });
+      if (row === undefined) throw new ClientError('INTERNAL', `job ${keys.id} was taken, but has no value`);
+      const own = stored === undefined ? null : ownOptionsOf(stored);
+      const take = tries?.version ?? 1;
+      const hold = new Hold({ keys, row, take, revision, claim, index, own }, triesOf(tries, uncounted), aborts);
+      if (link !== undefined) hold.fate = await readFate(callFor(this.#deps, hold), keys);
+      return hold;
+    };
+    const holds = jobs.map(({ keys, row, take }, at) => {
+      const index = areNeighbours ? at : undefined;
+      if (row === undefined || take !== 1) return read(keys, row, index);
+      // The list does not show the options of a job in a group.
+      const own = keys.group === undefined ? unread : undefined;
+      return new Hold({ keys, row, take, revision, claim, index, own }, firstTry, aborts);
+    });
+    return holds.every((hold) => hold instanceof Hold) ? holds : Promise.all(holds.map(async (hold) => hold));
+  }
+
+  async ownOptions(hold: Hold): Promise<OwnOptions> {
+    while (hold.own === undefined) {
+      try {
+        hold.own = ownOptionsOf(await this.#deps.kv.get(hold.keys.options));
+      } catch (error) {
+        await this.#beforeRepeating(hold, error);
+      }
+    }
+    return hold.own ?? {};
+  }
+
+  /** Without room, it leaves out what is optional. See "Full nodes" in `README.md`. */
+  async #sendAgain(hold: Hold, whole: Change, firstError: unknown): Promise<void> {
+    const { prefix, lease } = hold.claim.shared;
+    let doubt: unknown;
+    let isUnmarked = false;
+    for (let error = firstError, change = whole; ;) {
+      if (mayHaveHappened(error)) doubt ??= error;
+      const code = error instanceof ClientError ? error.code : undefined;
+      if (doubt !== undefined && code === 'CONDITION_FAILED') isUnmarked = true;
+      else if ((code === 'NO_SPACE' || code === 'REQUEST_TOO_LARGE') && change.result !== undefined) {
+        change.result.onDrop(error);
+        change = { ...change, result: undefined, deletes: [...change.deletes, hold.keys.result] };
+      } else if (code === 'NO_SPACE' && change.sets?.some(({ isOptional }) => isOptional))
+        change = { ...change, sets: change.sets.filter(({ isOptional }) => !isOptional) };
+      else await this.#beforeRepeating(hold, error, doubt);
+      try {
+        // If the lease still exists, the mark has not expired: the call without an answer has removed it.
+        await (isUnmarked
+          ? this.#deps.kv.set(`${prefix}${LOOK_KEY}`, '', { lease })
+          : this.#endings.send(hold, change));
+        return;
+      } catch (next) {
+        error = next;
+      }
+    }
+  }
+
+  /** Waits, or rejects with `reported` if the failed call is not to be repeated. */
+  async #beforeRepeating(hold: Hold, error: unknown, reported: unknown = error): Promise<void> {
+    const canHelp = isTransient(error) || (error instanceof ClientError && unanswered.has(error.code));
+    if (!canHelp || hold.isOver || hold.stop?.aborted === true) throw reported;
+    await pause(this.#deps, REPEAT_MS, hold.claim.shared.lease.signal);
+    if (hold.isLost) throw reported;
+  }
+
+  /** For a take whose jobs nobody has got. */
+  async #undo(claim: Claim): Promise<void> {
+    const active = await this.#deps.kv.get(claim.key);
+    if (active === undefined) return;
+    const jobs = active
+      .text()
+      .split('/')
+      .map((name) => ({ keys: keysOf(claim.shared.prefix, name) }));
+    const holds = await this.#holdsOf(claim, { jobs, revision: active.modRevision, areNeighbours: false });
+    claim.shared.jobs += holds.length;
+    await Promise.all(holds.map((hold) => this.putBack(hold)));
+  }
+
+  /**
+   * After a failed call, jobs may have our marks, with nobody working on them. The lease gets no more jobs, so it ends
+   * with its last one. That can take long, so `unmark` frees them before. Never rejects: the caller has the first error.
+   */
+  async #giveBack({ shared }: Claim, unmark: () => Promise<unknown>): Promise<void> {
+    const { signal } = shared.lease;
+    if (this.#current === shared) this.#current = undefined;
+    while (!signal.aborted && (await unmark().then(() => false, isTransient)))
+      await pause(this.#deps, REPEAT_MS, signal);
+  }
+}
+
+export function rangeOf(prefix: string): ClaimRange {
+  return { prefix: queueKey(prefix, 'jobs'), marks: queueKey(prefix, 'marks') };
+}
+
+/** Adds the conditions of each take, and reads {@link Taken.options}. */
+function guarded(txn: TxnBuilder, prefix: string, earlier: Take | undefined): TxnBuilder {
+  if (earlier !== undefined) txn.if(earlier.claim.key, 'version', '>', 0);
+  return txn
+    .if(pauseKey(prefix), 'version', '=', 0)
+    .list({ prefix: queueKey(prefix, 'options'), limit: 1, keysOnly: true });
+}
