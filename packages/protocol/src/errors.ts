@@ -217,8 +217,18 @@ export const errorTable = {
    */
   JOB_FAILED: { http: 409, grpc: 9, retryable: false },
   /**
+   * The job was cancelled while it ran.
+   * @advice Its handler may have done a part of the work. Check that before you add the job again.
+   */
+  JOB_CANCELLED: { http: 409, grpc: 9, retryable: false },
+  /**
+   * The job is done, but its result could not be stored.
+   * @advice Do not add the job again. The message says why the result is missing.
+   */
+  RESULT_DROPPED: { http: 409, grpc: 9, retryable: false },
+  /**
    * The job was not removed, because a worker holds it.
-   * @advice Try again when its attempt has ended.
+   * @advice Try again when its attempt has ended, or cancel it with `force`.
    */
   JOB_ACTIVE: { http: 409, grpc: 9, retryable: false },
   /**

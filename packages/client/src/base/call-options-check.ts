@@ -4,7 +4,7 @@ import { invalidArgument } from './errors.js';
 /** The options of all calls that are true or false. */
 const flags: ReadonlySet<string> = new Set([
   ...['ifAbsent', 'keysOnly', 'reverse', 'lifetimes', 'session', 'strictJson', 'spans'],
-  ...['prevKv', 'progress', 'fragment', 'replace', 'shallow'],
+  ...['prevKv', 'progress', 'fragment', 'replace', 'shallow', 'force'],
 ]);
 
 /**

@@ -78,6 +78,17 @@ import {
 
 export type { QueueOptions, TakeOptions, WorkOptions };
 
+/** The options of a queue's `remove`. */
+export interface RemoveOptions extends CallOptions {
+  /**
+   * Also cancels a job that a worker holds. It never runs again, and its id is free at once. Its `job.signal` aborts within
+   * 5 s, or a third of the queue's `timeout` if that is shorter. Its group goes on when the handler has ended.
+   */
+  readonly force?: boolean | undefined;
+}
+
+const removeNames: ReadonlySet<string> = new Set(['force', 'signal', 'timeoutMs']);
+
 /** Jobs with JSON values of the type `T`, and results of the type `Result`. Neither is checked at runtime. Each job runs at least once. */
 export class Queue<T = unknown, Result = unknown> {
   readonly #deps: RecipeDeps;
@@ -289,13 +300,15 @@ export class Queue<T = unknown, Result = unknown> {
    * Deletes a waiting or delayed job, or a dead letter, and the second job that `replace` has added for it. False if there
    * is none, or a worker holds one of them. The other is then deleted all the same.
    */
-  async remove(id: string, options: CallOptions = {}): Promise<boolean> {
+  async remove(id: string, options: RemoveOptions = {}): Promise<boolean> {
     return (await this.tryRemove(id, options)) === 'removed';
   }
 
   /** `remove` for the command, which says why it has failed. @internal */
-  async tryRemove(id: string, options: CallOptions = {}): Promise<Removal> {
-    return this.#deps.closer.write(() => this.#callWithId(id, 'write', options, (call) => removeJob(call, id)));
+  async tryRemove(id: string, options: RemoveOptions = {}): Promise<Removal> {
+    checkOptions(options, removeNames);
+    const { force, ...rest } = options;
+    return this.#deps.closer.write(() => this.#callWithId(id, 'write', rest, (call) => removeJob(call, id, { force })));
   }
 
   /**

@@ -48,6 +48,7 @@ const queueParameters = { prefix: parseBytes, timeout: parseTimeout };
 const jobParameters = { id: parseExactText, ...queueParameters };
 /** The dashboard sends the `position` of the job that it has shown; see `checkPosition`. */
 const changeParameters = { ...jobParameters, position: parsePosition };
+const removeParameters = { ...changeParameters, force: parseOverride };
 const resultParameters = { ...jobParameters, wait: parseWait };
 const clearParameters = { state: parseText, ...queueParameters };
 const addParameters = {
@@ -70,7 +71,7 @@ export const queueRoutes: readonly Route[] = [
   queueRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
   queueRoute({ ...reading, path: '/queues/{id}', parameters: queueParameters, hint: '/queues/{name}' }, describeQueue),
   queueRoute({ ...reading, path: '/queues/{id}/job', parameters: jobParameters }, describeJob),
-  queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: changeParameters }, remove),
+  queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: removeParameters }, remove),
   queueRoute({ ...reading, path: '/queues/{id}/result', parameters: resultParameters }, sendResult),
   queueRoute({ ...writing, path: '/queues/{id}/run-now', parameters: changeParameters }, runNow),
   queueRoute({ ...writing, path: '/queues/{id}/retry', parameters: changeParameters }, retry),
@@ -115,15 +116,15 @@ async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParamete
   return sendStored(exchange, fields, { progress, value });
 }
 
-async function remove(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
+async function remove(exchange: Exchange, query: QueryOf<typeof removeParameters>, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   const queue = await openToWrite(exchange, query, node);
-  const removal = await removeJob(queue, id, query.position);
+  const removal = await removeJob(queue, id, query);
   if (removal === 'removed') return answer(exchange, { id });
   if (removal === 'missing') throw noSuchJob(id);
   const mayHaveHappened = removal === 'partly';
   const rest = mayHaveHappened ? ', but the other job for this id was deleted; for the running one,' : ';';
-  const message = `a worker holds the job ${JSON.stringify(id)}${rest} try again when its attempt has ended`;
+  const message = `a worker holds the job ${JSON.stringify(id)}${rest} try again when its attempt has ended, or cancel it with force=true`;
   throw new KvorumError('JOB_ACTIVE', message, { field: 'id', mayHaveHappened });
 }
 

@@ -29,7 +29,7 @@ import { checkedMs } from '../../../kv/call-options.js';
 import { chainKey, type JobKeys, linkOf, pointerOf, resultOf } from '../formats/job-keys.js';
 import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
-import { findJob, isHeld, type Removal, removeOneJob, type StoredJob } from '../managing/stored-jobs.js';
+import { findJob, isHeld, type Removal, removeOneJob, type StoredJob, type Which } from '../managing/stored-jobs.js';
 import { jsonOrText } from '../formats/stored-values.js';
 
 /** As read at one revision. */
@@ -137,17 +137,14 @@ export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Prom
   return { ...dropped, compares: [sameLink, [pointerOf(call.prefix, successor.id), 'createRevision', created]] };
 }
 
-/**
- * Deletes the job with this id and those that replace it, as far as no worker holds them.
- * @param position deletes only the job at this position
- */
-export async function removeJob(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<Removal> {
-  const removals = new Set([await removeOneJob(call, id, position)]);
+/** Deletes the job with this id and those that replace it. */
+export async function removeJob(call: QueueCall<ProducerDeps>, id: string, which: Which): Promise<Removal> {
+  const removals = new Set([await removeOneJob(call, id, which)]);
   const chain = await findChain(call, id);
   if (chain !== undefined) {
     const from = chain.id === id ? 0 : chain.members.findIndex((member) => member.id === id);
-    for (const member of position === undefined ? chain.members.slice(from) : []) {
-      if (member.job !== undefined && member.id !== id) removals.add(await removeOneJob(call, member.id));
+    for (const member of which.position === undefined ? chain.members.slice(from) : []) {
+      if (member.job !== undefined && member.id !== id) removals.add(await removeOneJob(call, member.id, which));
     }
     // The jobs are gone. A sweep finds what is left.
     await tidyChain(call, chain.id).catch(() => undefined);

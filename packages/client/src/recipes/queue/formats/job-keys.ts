@@ -35,7 +35,7 @@ export interface JobKeys {
   readonly uncounted: string;
   /** Holds the job's {@link OwnOptions} as JSON, if it has any. It stays beside a dead letter. */
   readonly options: string;
-  /** Holds the dead letter: `{ value, error, time, stack }` as JSON. Letters that early versions stored have no time or stack. */
+  /** Holds the dead letter: `{ value, error, time, stack, formerId }` as JSON. Letters that early versions stored have no time or stack. */
   readonly dead: string;
   /** Exists beside a dead letter that has no room for the value. The value then stays in `job`, marked for ever. */
   readonly oversized: string;
@@ -49,6 +49,8 @@ export interface JobKeys {
   readonly progress: string;
   /** Holds what the job returned as JSON, or nothing for undefined. It is named by the id, and has a ttl. */
   readonly result: string;
+  /** Holds `{ code, message }` as JSON if the job has ended without its result. It is named by the id, and has a ttl. */
+  readonly notice: string;
   /** Makes the job a member of a chain; see `chains.ts`. It is named by the id. */
   readonly link: string;
 }
@@ -71,6 +73,8 @@ const deletedIn: Readonly<Record<KeyKind, readonly (StoredState | 'id')[]>> = {
   uncounted: ['waiting', 'delayed'],
   pointer: ['id'],
   result: ['id'],
+  // Adding the id has deleted it.
+  notice: [],
   // Jobs can share it: see `order-keys.ts`.
   order: [],
   // It ends with the attempt.
@@ -131,6 +135,8 @@ const LINK = '%L';
 const CHAIN = '%C';
 /** The options of a job in a group are stored by its id, because its name changes when it becomes the head. */
 const GROUP_OPTIONS = '%O';
+/** Notices share the folder `uncounted`, because a full node still accepts its keys. */
+const NOTICE = '%N';
 /** Between a group and the rest of a name. No escaped name contains it. */
 const SEPARATOR = '%:';
 const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+?)(?:%:(.+))?)?$/s;
@@ -162,6 +168,7 @@ export function keysOf(prefix: string, stored: string): JobKeys {
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
     progress: queueKey(prefix, 'progress', name),
     result: queueKey(prefix, 'results', escapedId ?? name),
+    notice: queueKey(prefix, 'uncounted', NOTICE + (escapedId ?? name)),
     link: queueKey(prefix, 'ids', LINK + (escapedId ?? name)),
   };
 }
@@ -219,6 +226,11 @@ export function pointerOf(prefix: string, id: string): string {
 /** {@link JobKeys.result} of the job with this id. */
 export function resultOf(prefix: string, id: string): string {
   return queueKey(prefix, 'results', escapeName(id));
+}
+
+/** {@link JobKeys.notice} of the job with this id. */
+export function noticeOf(prefix: string, id: string): string {
+  return queueKey(prefix, 'uncounted', NOTICE + escapeName(id));
 }
 
 /** {@link JobKeys.link} of the job with this id. */

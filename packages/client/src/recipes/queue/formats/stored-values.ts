@@ -14,6 +14,8 @@ export interface Letter {
   /** Missing in letters that early versions stored. */
   readonly failedAtMs: number | undefined;
   readonly stack: string | undefined;
+  /** The id that a new job has taken over. */
+  readonly formerId: string | undefined;
 }
 
 /** The writes of a transaction. Those without a value delete their key. */
@@ -33,7 +35,7 @@ const DATE_MS_MAX = 8.64e15;
 
 /** Also reads the mark of a job in a backoff. Undefined for a value that has no error. */
 export function letterOf(text: string): Letter | undefined {
-  const { error, time, stack } = fieldsOf(text, false);
+  const { error, time, stack, formerId } = fieldsOf(text, false);
   if (typeof error !== 'string') return undefined;
   const end = text.lastIndexOf(`,"error":${JSON.stringify(error)}`);
   // Editing by hand may have changed the spaces.
@@ -46,6 +48,7 @@ export function letterOf(text: string): Letter | undefined {
     error,
     failedAtMs: isTime(time) ? time : undefined,
     stack: typeof stack === 'string' ? stack : undefined,
+    formerId: typeof formerId === 'string' ? formerId : undefined,
   };
 }
 

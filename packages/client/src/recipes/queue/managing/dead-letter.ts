@@ -41,7 +41,7 @@ const PAGE_LETTERS = 126;
 
 /** A job that is no longer retried, because it ran out of attempts or was buried. */
 export class DeadLetter<T = unknown> {
-  /** The id that `add` returned. */
+  /** The id that `add` returned, or a generated one if a new job has taken that over. */
   readonly id: string;
   /** What was passed to `add`. */
   readonly value: T;
@@ -71,13 +71,18 @@ export class DeadLetter<T = unknown> {
     return this.#letter.stack;
   }
 
+  /** The id that it had until a new job was added with that id. */
+  get formerId(): string | undefined {
+    return this.#letter.formerId;
+  }
+
   /** Returns the job to the queue and resets its attempt count. */
   async retry(options: CallOptions = {}): Promise<void> {
     checkCallOptions(options);
     await retry({ ...this.#queue, deadline: new Deadline(this.#queue.deps, options) }, this.#letter);
   }
 
-  /** Deletes the job, so that its id can be added again. */
+  /** Deletes the dead letter. */
   async delete(options: CallOptions = {}): Promise<void> {
     await change(this.#queue.deps.kv, [this.#letter], deleteWrites, options);
   }

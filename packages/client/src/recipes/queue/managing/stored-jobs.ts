@@ -1,6 +1,11 @@
 /**
- * Looks up a job by its id, and removes it unless a worker is running it. A worker could take the job between the check
- * and the deletion, so the deletion is a compare-and-swap on the key `tries`, which each take writes.
+ * Looks up a job by its id, and removes it. A worker could take the job between the check and the deletion, so the
+ * deletion is a compare-and-swap on the key `tries`, which each take writes.
+ *
+ * Removing a job that a worker holds *cancels* it. The job and the keys of its id are deleted, so the id is free at once.
+ * Its mark is written again, with the same value and lease: that fences the worker's ending, also in 0.7.0, and keeps the
+ * job visible until the handler has ended. In a group, `tries` is written with it, so that the job still counts as held
+ * and the group waits. The worker then deletes both, and advances the group (`endings.ts`); or else a repair does.
  */
 import { ClientError } from '../../../base/errors.js';
 import type { KeyValue } from '../../../base/key-value.js';
@@ -21,6 +26,17 @@ export interface StoredJob {
 
 /** `partly`: a worker holds one job of a chain, and another was deleted. */
 export type Removal = 'removed' | 'partly' | 'held' | 'missing';
+
+/** Which job with an id to remove. */
+export interface Which {
+  /** Only the job at this position; see {@link checkPosition}. */
+  readonly position?: string | undefined;
+  /** Also one that a worker holds. */
+  readonly force?: boolean | undefined;
+}
+
+/** For callers that ask for the result just after the cancel, as between two requests over HTTP. */
+const CANCEL_NOTICE_TTL = '5m';
 
 /** The keys that a job with this id has if it exists. Undefined if none can. */
 export async function findJob(
@@ -50,24 +66,38 @@ export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined):
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
+/** Whether it is the mark of a cancelled job. Any other mark that is written twice has no token. */
+export function isCancelled(mark: KeyValue | undefined): boolean {
+  return mark !== undefined && mark.version > 1 && /^\d+\.\d/.test(mark.text());
+}
+
 /** Leaves the jobs that replace it; see `removeJob` in `chains.ts`. */
-export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<Removal> {
+export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string, which: Which): Promise<Removal> {
   const { deadline } = call;
   const { kv } = call.deps;
   for (;;) {
     const { keys, pointer } = await findJob(call, id);
-    checkPosition(keys, position);
+    checkPosition(keys, which.position);
     if (keys === undefined) return 'missing';
     // A worker that takes the job after this read writes `tries`, and so fails the comparison.
-    const tries = await kv.get(keys.tries, deadline.step());
-    if (isHeld(await kv.get(keys.mark, deadline.step()), tries)) return 'held';
+    const [tries, mark] = await kv.getMany([keys.tries, keys.mark], deadline.step());
+    if (isCancelled(mark)) return 'missing';
+    const lock = isHeld(mark, tries) ? mark : undefined;
+    if (lock !== undefined && which.force !== true) return 'held';
     const txn = kv.txn().if(keys.tries, 'modRevision', '=', tries?.modRevision ?? 0);
-    for (const key of keysToDelete(keys)) txn.delete(key);
+    const staying = lock === undefined ? [] : [keys.mark, keys.group && keys.tries];
+    for (const key of keysToDelete(keys)) if (!staying.includes(key)) txn.delete(key);
     // `runNow` and `replace` can give a job its first pointer.
     txn.if(pointerOf(call.prefix, id), 'modRevision', '=', pointer?.modRevision ?? 0);
     if (pointer !== undefined) txn.delete(pointer.key).delete(keys.result);
-    const [advance] = keys.group === undefined ? [] : await readAdvances(call, [keys]);
-    if (advance?.revision) writeAdvance(txn, advance);
+    if (lock !== undefined) {
+      txn.if(keys.mark, 'modRevision', '=', lock.modRevision).set(keys.mark, lock.value, { ttl: 'keep' });
+      txn.set(keys.notice, JSON.stringify({ code: 'JOB_CANCELLED' }), { ttl: CANCEL_NOTICE_TTL });
+      if (keys.group !== undefined) txn.set(keys.tries, '');
+    } else if (keys.group !== undefined) {
+      const [advance] = await readAdvances(call, [keys]);
+      if (advance?.revision) writeAdvance(txn, advance);
+    }
     const { succeeded, results, cleanUp } = await commitRemoval(kv, txn, [keys], deadline);
     await cleanUp;
     const ofValue = results.slice(0, keys.parked === undefined ? 2 : 3) as DeleteResult[];

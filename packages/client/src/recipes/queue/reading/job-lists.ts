@@ -11,11 +11,12 @@ import type { KeyValue } from '../../../base/key-value.js';
 import type { CallOptions } from '../../../kv/call-options.js';
 import { wallMs } from '../../recipe.js';
 import { findCurrentJob } from '../adding/chains.js';
-import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from '../formats/job-keys.js';
+import { attemptIn, type JobWorker } from '../formats/claim-token.js';
+import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, timeName, triesOf } from '../formats/job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
 import type { QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
-import { isHeld } from '../managing/stored-jobs.js';
+import { isCancelled, isHeld } from '../managing/stored-jobs.js';
 import { letterOf } from '../formats/stored-values.js';
 
 /** How many jobs a queue has in each state. */
@@ -24,7 +25,7 @@ export interface QueueCounts {
   readonly waiting: number;
   /** Waiting for their delay to end, or for their next attempt. */
   readonly delayed: number;
-  /** Held by a worker. */
+  /** Held by a worker, also if they are cancelled and have not stopped yet. */
   readonly active: number;
   /** Dead letters. */
   readonly dead: number;
@@ -47,7 +48,7 @@ export interface JobInfo<T = unknown> {
   readonly priority: number;
   /** When a delayed job becomes available, or when any other first did. Missing if its key was written by hand. */
   readonly dueAtMs?: number;
-  /** The attempts so far, including one that is running. Missing for a dead letter. */
+  /** The attempts so far, including one that is running. Missing for a dead letter, and for a cancelled job. */
   readonly attemptsMade?: number;
   /** The job's own option, if `add` was given one. */
   readonly attempts?: number;
@@ -57,8 +58,19 @@ export interface JobInfo<T = unknown> {
   readonly error?: string;
   /** When that was. Can be missing. */
   readonly failedAtMs?: number;
-  /** Of a dead letter: the stack of that error, if it had one and there was room. */
+  /** The stack of that error, if it had one and there was room. */
   readonly stack?: string;
+  /** Of a dead letter: the id that it had until a new job was added with that id. */
+  readonly formerId?: string;
+  /** Of an active job: the process that runs it. Missing for a worker of 0.7.0. */
+  readonly worker?: JobWorker;
+  /** When that worker took the job, by its clock. */
+  readonly startedAtMs?: number;
+  /**
+   * Of an active job that was removed with `force`, until its handler has ended. Only `list` shows such a job. Its `value`
+   * is undefined once the history from before the removal is compacted.
+   */
+  readonly cancelled?: true;
   /** Of an active job: what it last passed to `job.progress`. */
   readonly progress?: unknown;
 }
@@ -73,7 +85,7 @@ export interface JobListOptions extends CallOptions {
 
 /** The result of a queue's `list`. */
 export interface JobPage<T = unknown> {
-  /** In the order of delivery. Jobs that wait behind another of their group come last, sorted by group. */
+  /** In the order of delivery; active jobs by their start. Jobs that wait behind another of their group come last, sorted by group. */
   readonly jobs: readonly JobInfo<T>[];
   /** Pass it to `list` for the next page. Undefined on the last. */
   readonly cursor: string | undefined;
@@ -103,9 +115,11 @@ export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCount
     count('oversized'),
   ]);
   // Keys that were deleted by hand can leave others behind.
-  const marked = Math.min(jobs, marks);
-  const held = Math.min(marked, active.length);
-  return { waiting: jobs - marked + parked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
+  const cancelled = active.filter(({ isCancelled }) => isCancelled).length;
+  const marked = Math.min(jobs, marks - cancelled);
+  const held = Math.min(marked, active.length - cancelled);
+  const delayed = Math.max(0, marked - held - oversized);
+  return { waiting: jobs - marked + parked, delayed, active: held + cancelled, dead };
 }
 
 export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
@@ -122,7 +136,8 @@ export async function getJob<T>(
   const { keys } = await findCurrentJob(call, id, revision);
   if (keys === undefined) return undefined;
   const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
-  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue, toProgress);
+  const job = await infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue, toProgress);
+  return job?.cancelled ? undefined : job;
 }
 
 export function checkListArguments(state: JobState, options: JobListOptions): void {
@@ -139,7 +154,7 @@ export function checkListArguments(state: JobState, options: JobListOptions): vo
   }
 }
 
-/** The cursor is the name of the last job. */
+/** The cursor is the name of the last job, or its `place`. */
 export async function listJobs<T>(
   call: QueueCall<QueueStore>,
   state: JobState,
@@ -150,13 +165,16 @@ export async function listJobs<T>(
   const { limit = PAGE_JOBS, cursor = '' } = options;
   const revision = await revisionOf(call);
   const search = new JobSearch(readerAt(call, revision), call.prefix);
-  const found =
+  const found: (Found & { readonly place?: string })[] =
     state === 'active'
-      ? (await heldJobs(call, revision)).filter(({ name }) => name > cursor).sort((a, b) => (a.name < b.name ? -1 : 1))
+      ? (await heldJobs(call, revision))
+          .filter(({ place }) => place > cursor)
+          .sort((a, b) => (a.place < b.place ? -1 : 1))
       : await search[state](limit + 1, `${cursor}\0`);
   if (state === 'waiting') found.push(...(await search.parked(limit + 1 - found.length, `${cursor}\0`)));
   const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue, toProgress)));
-  return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
+  const last = found.length > limit ? found[limit - 1] : undefined;
+  return { jobs: jobs.flatMap((job) => job ?? []), cursor: last?.place ?? last?.name };
 }
 
 /** A list waits until its expired keys are deleted. That matters for marks, but results expire all the time. */
@@ -184,16 +202,23 @@ function ifParkedIsDenied<Empty>(empty: Empty): (error: Error & { readonly code?
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
-async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): Promise<Found[]> {
+async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number) {
   const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
   const taken = claims.flatMap((row) => {
     const token = nameIn(row.keyText(), queueKey(prefix, 'active'));
-    const names = token === undefined ? [] : row.text().split('/');
-    return names.map((name) => ({ token, name }));
+    return token === undefined
+      ? []
+      : row
+          .text()
+          .split('/')
+          .map((name) => ({ token, name }));
   });
   const keys = taken.map(({ name }) => queueKey(prefix, 'marks', name));
   const marks = await kv.getMany(keys, { revision, ...deadline.step() });
-  return taken.filter(({ token }, at) => marks[at]?.text() === token);
+  return taken.flatMap(({ token, name }, at) => {
+    const place = timeName(attemptIn(token).startedAtMs ?? 0) + name;
+    return marks[at]?.text() === token ? { name, place, isCancelled: isCancelled(marks[at]) } : [];
+  });
 }
 
 async function infoOf<T>(
@@ -212,36 +237,42 @@ async function infoOf<T>(
     ...deadline.step(),
   });
   const letter = dead && letterOf(dead.text());
-  const json = letter?.json ?? (job ?? parked)?.text();
-  if (json === undefined) return undefined;
+  const cancelled = (job === undefined && isCancelled(mark)) || undefined;
+  const json = letter?.json ?? (cancelled ? await rowBefore(call, keys.job, mark) : (job ?? parked))?.text();
+  if (json === undefined && !cancelled) return undefined;
+  const isActive = cancelled ?? isHeld(mark, tries);
   const { priority, dueAtMs } = placeOf(keys.name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
   const failure = letter ?? (mark && letterOf(mark.text()));
-  const [progress] = isHeld(mark, tries)
-    ? await deps.kv.getMany([keys.progress], { revision, ...deadline.step() })
-    : [];
+  const [progress] = isActive ? await deps.kv.getMany([keys.progress], { revision, ...deadline.step() }) : [];
   const details = {
     group: keys.group,
     dueAtMs: expiresAtMs ?? dueAtMs,
-    attemptsMade: letter ? undefined : triesOf(tries, uncounted).counted,
+    attemptsMade: letter || cancelled ? undefined : triesOf(tries, uncounted).counted,
     ...ownOptionsOf(options),
     error: failure?.error,
     failedAtMs: failure?.failedAtMs,
     stack: failure?.stack,
+    formerId: letter?.formerId,
+    ...(isActive && attemptIn(mark?.text() ?? '')),
+    cancelled,
     progress: progress && toProgress(progress.text(), keys),
   };
   const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
   const info: JobInfo<T> = {
     id: keys.id,
-    state: letter ? 'dead' : stateOf(mark, tries),
-    value: toValue(json, keys),
+    state: letter ? 'dead' : isActive ? 'active' : mark ? 'delayed' : 'waiting',
+    value: json === undefined ? (undefined as T) : toValue(json, keys),
     priority,
     ...known,
   };
-  storedTexts.set(info, json);
+  if (json !== undefined) storedTexts.set(info, json);
   return info;
 }
 
-function stateOf(mark: KeyValue | undefined, tries: KeyValue | undefined): JobState {
-  if (mark === undefined) return 'waiting';
-  return isHeld(mark, tries) ? 'active' : 'delayed';
+/** A key as it was before another one was written. Undefined if that is compacted. */
+function rowBefore({ deps, deadline }: QueueCall<QueueStore>, key: string, written: KeyValue | undefined) {
+  const reading = deps.kv.get(key, { revision: (written?.modRevision ?? 1) - 1, ...deadline.step() });
+  return reading.catch((error: Error & { code?: unknown }) =>
+    error.code === 'COMPACTED' ? undefined : Promise.reject(error),
+  );
 }

@@ -20,7 +20,8 @@ import { checkedMs } from '../../../kv/call-options.js';
 import type { ClaimRange, ClaimResult } from '../../../kv/claims.js';
 import type { IncrementResult, SetResult } from '../../../kv/key-calls.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../../kv/txn.js';
-import { pause, type RecipeDeps } from '../../recipe.js';
+import { pause, type RecipeDeps, wallMs } from '../../recipe.js';
+import { tokenOf } from '../formats/claim-token.js';
 import { chunksOf } from '../helpers/batches.js';
 import { readFate } from '../adding/chains.js';
 import { callFor, Endings, RUN_JOBS_MIN, spanOf, type TakerState } from '../running/endings.js';
@@ -253,7 +254,7 @@ export class Claimer {
 
   #begin(count: number, jobs: readonly JobKeys[], shared: SharedLease, send: (claim: Claim) => Promise<Outcome>): Take {
     this.#claims += 1;
-    const token = `${shared.lease.id}.${this.#claims}`;
+    const token = tokenOf(shared.lease.id, this.#claims, wallMs(this.#deps), this.#deps.process);
     const key = queueKey(shared.prefix, 'active', token);
     const claim = { shared, token, key, history: this.#deps.history(), names: [], crashed: [], open: 0 };
     return { count, jobs, claim, outcome: this.#outcomeOf(claim, send) };
