@@ -122,6 +122,11 @@ const ROWS = {
   'the name of a repeating job': ['client/src/recipes/queue/repeating/repeating.ts', 'NAME_BYTES_MAX'],
   'the value of a repeating job, as JSON': ['client/src/recipes/queue/repeating/repeating.ts', 'VALUE_BYTES_MAX'],
   "jobs in one page of a queue's `list`": ['client/src/recipes/queue/reading/job-lists.ts', 'PAGE_JOBS_MAX'],
+  'size of such a page over HTTP': ['server/src/api/http/limits.ts', 'JOB_PAGE_BYTES'],
+  'groups that `GET /queues/{name}` and the dashboard read for the oldest waiting job': [
+    'client/src/recipes/queue/reading/backlog.ts',
+    'BACKLOG_GROUPS_MAX',
+  ],
   "characters of a failed job's error, in a backoff or a dead letter": [
     'client/src/recipes/queue/running/reason.ts',
     'REASON_CHARACTERS_MAX',

@@ -54,7 +54,14 @@ export type {
   WorkOptions,
 } from './recipes/queue/queue.js';
 export type { JobWorker } from './recipes/queue/formats/claim-token.js';
-export type { JobInfo, JobListOptions, JobPage, JobState, QueueCounts } from './recipes/queue/reading/job-lists.js';
+export type {
+  JobGroupOptions,
+  JobInfo,
+  JobListOptions,
+  JobPage,
+  JobState,
+  QueueCounts,
+} from './recipes/queue/reading/job-lists.js';
 export type { AddManyOptions, AddOneOptions, AddOptions, JobOptions } from './recipes/queue/adding/new-job.js';
 export type { WorkRate } from './recipes/queue/taking/rate.js';
 export type { RepeatingJob, RepeatOptions } from './recipes/queue/repeating/repeating.js';

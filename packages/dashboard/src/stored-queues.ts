@@ -1,6 +1,7 @@
 /** Finds, reads and changes queues. The meaning of their keys and values comes from the client. */
 import type { ClearState } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
 import { type JobKeys, nameIn, pauseKey, resultOf } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { boundedOldestWaiting } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
 import {
   countJobs,
   getJob,
@@ -8,7 +9,6 @@ import {
   type JobState,
   jobStates,
   listJobs,
-  oldestWaitingMs,
   type QueueCounts,
   revisionOf,
 } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
@@ -111,8 +111,8 @@ export async function readFirstState(queue: Queue): Promise<JobState | 'repeatin
 }
 
 /** Of the oldest waiting job. Behind thousands of delayed jobs this takes hundreds of requests, so counts do not wait for it. */
-export function readAgeMs(queue: Queue): Promise<number> {
-  return oldestWaitingMs(callOf(queue));
+export async function readAgeMs(queue: Queue): Promise<number> {
+  return (await boundedOldestWaiting(callOf(queue))).oldestWaitingMs;
 }
 
 export async function countLetters({ keyspace, prefix }: Queue): Promise<number> {

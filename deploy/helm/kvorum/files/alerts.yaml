@@ -144,6 +144,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A job has waited for {{ $value | humanizeDuration }} in the queue {{ $labels.prefix }}{{ $labels.queue }} of {{ $labels.keyspace }}.
+          description: >-
+            Start more workers if all are busy. If some are idle, the jobs may wait behind the first job of their group,
+            which hangs or is in a backoff. Find it with `kvorum queue show`, then cancel it or run it now.
           runbook: docs/queues.md#alerting
       - alert: KvorumQueueDeadLetters
         # The count has risen within 15 minutes: above the last one of any node, or above 0 for a new queue.

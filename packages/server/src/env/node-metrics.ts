@@ -185,7 +185,8 @@ export interface SourceMetrics extends QueueSource {
 export interface QueueFigures {
   readonly name: string;
   readonly jobs: Readonly<Record<'waiting' | 'delayed' | 'active' | 'dead', number>>;
-  readonly oldestWaitingMs: number;
+  /** Undefined until all groups of the queue have been read once. */
+  readonly oldestWaitingMs: number | undefined;
   readonly isPaused: boolean;
 }
 

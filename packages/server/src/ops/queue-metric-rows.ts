@@ -6,9 +6,9 @@ export const queueMetricRows: readonly NumberMetric[] = [
   queueGauge('jobs', 'Jobs that are waiting, delayed, active or dead.', ['state'], ({ jobs }) =>
     Object.entries(jobs).map(([state, count]) => [{ state }, count]),
   ),
-  queueGauge('oldest_waiting_seconds', 'Age of the oldest waiting job, or 0.', [], ({ oldestWaitingMs }) => [
-    [{}, Math.round(oldestWaitingMs) / 1000],
-  ]),
+  queueGauge('oldest_waiting_seconds', 'Age of the oldest waiting job, or 0.', [], ({ oldestWaitingMs }) =>
+    oldestWaitingMs === undefined ? [] : [[{}, Math.round(oldestWaitingMs) / 1000]],
+  ),
   queueGauge('paused', '1 if the queue is paused, otherwise 0.', [], ({ isPaused }) => [[{}, Number(isPaused)]]),
   {
     type: 'gauge',

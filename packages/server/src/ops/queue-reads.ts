@@ -1,9 +1,10 @@
-/** Finds and reads queues for their metrics, with the client's code. It reads each active job's mark, but no other jobs. */
+/** Finds and reads queues for their metrics, with the client's code. It reads keys of groups and marks, but no job's value. */
 import { Buffer } from 'node:buffer';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
 import { pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
-import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { boundedOldestWaiting } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
+import { countJobs } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { queuePrefix } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
 import { searchQueues } from '@kvorum/client/internal/recipes/queue/reading/queue-search.js';
 import { hasTag, KvorumError } from '@kvorum/protocol';
@@ -34,6 +35,19 @@ export interface QueueReadDeps {
   readonly registry: Pick<RegistryStore, 'local'>;
 }
 
+/**
+ * A pass through the groups of one queue, which takes several rounds if they are many. The metric is the highest age in
+ * this pass and the one before, so it does not drop while a round reads groups without old jobs.
+ */
+export interface GroupPass {
+  /** Where the next round continues. */
+  from: string;
+  /** The highest age in this pass so far. */
+  ageMs: number;
+  /** The highest age in the last whole pass. Until there is one, the age is unknown. */
+  lastAgeMs: number | undefined;
+}
+
 /** Never rejects: `errors` has one for each shard that could not be searched to its end. */
 export async function findQueues(
   deps: QueueReadDeps,
@@ -50,8 +64,13 @@ export async function findQueues(
   return { names, errors: ends.flatMap((end): unknown[] => (end.status === 'rejected' ? [end.reason] : [])) };
 }
 
-/** A queue of a dropped keyspace is empty. */
-export async function readQueue(deps: QueueReadDeps, source: QueueSource, name: string): Promise<QueueFigures> {
+/** Continues `pass`. A queue of a dropped keyspace is empty. */
+export async function readQueue(
+  deps: QueueReadDeps,
+  source: QueueSource,
+  name: string,
+  pass: GroupPass,
+): Promise<QueueFigures> {
   const deadline = new Deadline({ clock: clientClock(deps.clock) }, { timeoutMs: TIME_LIMIT_MS });
   const [requester, keys] = [requesterOf(deps, source.keyspace), KeyPrefix.none.nested(source.prefix)];
   try {
@@ -59,7 +78,12 @@ export async function readQueue(deps: QueueReadDeps, source: QueueSource, name: 
     const call = { deps: store, deadline, prefix: await queuePrefix(store, name) };
     const jobs = await countJobs(call);
     const isPaused = (await store.kv.get(pauseKey(call.prefix), deadline.step())) !== undefined;
-    return { name, jobs, isPaused, oldestWaitingMs: jobs.waiting === 0 ? 0 : await oldestWaitingMs(call) };
+    const part = jobs.waiting === 0 ? undefined : await boundedOldestWaiting(call, pass);
+    pass.ageMs = part === undefined ? 0 : Math.max(pass.ageMs, part.oldestWaitingMs);
+    pass.from = part?.next ?? '';
+    if (pass.from === '') [pass.lastAgeMs, pass.ageMs] = [pass.ageMs, 0];
+    const oldestWaitingMs = pass.lastAgeMs === undefined ? undefined : Math.max(pass.lastAgeMs, pass.ageMs);
+    return { name, jobs, isPaused, oldestWaitingMs };
   } catch (cause) {
     const error = nodeError(cause);
     if (!(error instanceof KvorumError) || error.code !== 'KEYSPACE_NOT_FOUND') throw error;

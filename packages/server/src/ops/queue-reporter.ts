@@ -9,7 +9,7 @@ import type { QueueFigures, QueueMetrics, QueueSource, SourceMetrics } from '../
 import { parseQueueSource } from '../options/list-kinds.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import { findQueues, type QueueReadDeps, readQueue } from './queue-reads.js';
+import { findQueues, type GroupPass, type QueueReadDeps, readQueue } from './queue-reads.js';
 
 export const REPORTED_QUEUES_MAX = 100;
 /** Each scrape has the name six times. */
@@ -32,6 +32,8 @@ export interface QueueReporterDeps extends QueueReadDeps {
 interface Source extends QueueSource {
   /** The queues that are reported, with the time when each last had keys. */
   readonly seenMs: Map<string, number>;
+  /** For each of those queues. They are forgotten when a leadership begins. */
+  readonly passes: Map<string, GroupPass>;
   hadFailure: boolean;
 }
 
@@ -51,7 +53,12 @@ export class QueueReporter {
 
   constructor(deps: QueueReporterDeps, queueMetrics: readonly string[]) {
     this.#deps = deps;
-    this.#sources = queueMetrics.map((text) => ({ ...parseQueueSource(text), seenMs: new Map(), hadFailure: false }));
+    this.#sources = queueMetrics.map((text) => ({
+      ...parseQueueSource(text),
+      seenMs: new Map(),
+      passes: new Map(),
+      hadFailure: false,
+    }));
   }
 
   /** Call it with every tick of the loop. */
@@ -91,6 +98,7 @@ export class QueueReporter {
     const beganMs = this.#deps.clock.nowMs();
     leadership.nextRoundMs = beganMs + ROUND_MS;
     this.#isReading = true;
+    if (leadership.last === undefined) for (const { passes } of this.#sources) passes.clear();
     const searches = await Promise.all(
       this.#sources.map(async (source) => ({ source, ...(await findQueues(this.#deps, source)) })),
     );
@@ -126,9 +134,11 @@ export class QueueReporter {
   /** Also reads the queues that the search has not found, because it may have failed or ended early. */
   async #readAll(source: Source, errors: unknown[], nowMs: number): Promise<QueueFigures[]> {
     const isSearched = errors.length === 0;
+    for (const name of source.passes.keys()) if (!source.seenMs.has(name)) source.passes.delete(name);
     const read = async ([name, seenMs]: readonly [string, number]): Promise<QueueFigures[]> => {
       try {
-        const figures = await readQueue(this.#deps, source, name);
+        const pass = source.passes.getOrInsert(name, { from: '', ageMs: 0, lastAgeMs: undefined });
+        const figures = await readQueue(this.#deps, source, name, pass);
         const hasJobs = Object.values(figures.jobs).some((count) => count > 0);
         if (hasJobs || figures.isPaused) source.seenMs.set(name, nowMs);
         else if (nowMs - seenMs >= EMPTY_MS) source.seenMs.delete(name);

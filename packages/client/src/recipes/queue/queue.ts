@@ -26,16 +26,18 @@ import { Deadline } from './helpers/deadline.js';
 import type { Job } from './running/job.js';
 import { jsonBytes } from './formats/job-json.js';
 import { pauseKey, repeatKey } from './formats/job-keys.js';
+import { oldestWaitingMs } from './reading/backlog.js';
 import {
+  checkGroupOptions,
   checkListArguments,
   countJobs,
   getJob,
+  type JobGroupOptions,
   type JobInfo,
   type JobListOptions,
   type JobPage,
   type JobState,
   listJobs,
-  oldestWaitingMs,
   type QueueCounts,
 } from './reading/job-lists.js';
 import {
@@ -272,13 +274,14 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /** Counts the jobs in each state, all at one revision. */
-  counts(options: CallOptions = {}): Promise<QueueCounts> {
-    return this.#call(options, countJobs);
+  async counts(options: JobGroupOptions = {}): Promise<QueueCounts> {
+    const [group, rest] = checkGroupOptions(options);
+    return this.#call(rest, (call) => countJobs(call, group));
   }
 
   /**
-   * The age of the oldest waiting job of any priority, from when it first became due. 0 if none is waiting. With more than
-   * 250 groups, it can miss jobs that wait behind the first of their group.
+   * The age of the oldest waiting job of any priority, from when it first became due. 0 if none is waiting. It reads a key
+   * for each group that has jobs.
    */
   oldestWaitingMs(options: CallOptions = {}): Promise<number> {
     return this.#call(options, oldestWaitingMs);
@@ -315,9 +318,10 @@ export class Queue<T = unknown, Result = unknown> {
    * Deletes all jobs in a state, and resolves with their number. Jobs that a worker holds or that are added meanwhile stay,
    * and so do schedules. Not atomic. It also works on a full node.
    */
-  async clear(state: ClearState, options: CallOptions = {}): Promise<number> {
+  async clear(state: ClearState, options: JobGroupOptions = {}): Promise<number> {
     checkClearState(state);
-    return this.#write(options, (call) => clearJobs(call, state));
+    const [group, rest] = checkGroupOptions(options);
+    return this.#write(rest, (call) => clearJobs(call, state, group));
   }
 
   /** Ends the delay or backoff of a job, so that it waits like the others. False if no delayed job has this id. */

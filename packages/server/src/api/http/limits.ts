@@ -20,6 +20,8 @@ export const REPLACE_JOB_MS = 30_000;
 export const REPLACE_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Default of `?wait=` for the result of a job. Many proxies give up after a minute. */
 export const RESULT_WAIT_MS = 30_000;
+/** A page of jobs ends soon after it has reached this size. */
+export const JOB_PAGE_BYTES = 2 * 1024 * 1024;
 /** Lists are sent in pieces of about this many characters. */
 export const LIST_CHUNK_CHARS = 64 * 1024;
 /** A list pauses after this time, so that other work can run. */

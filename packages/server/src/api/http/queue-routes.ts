@@ -1,23 +1,30 @@
 /** `/queues`: adds, reads and manages jobs, for programs without the JavaScript client. */
-import { Buffer } from 'node:buffer';
 import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Adder } from '@kvorum/client/internal/recipes/queue/adding/adder.js';
 import { removeJob } from '@kvorum/client/internal/recipes/queue/adding/chains.js';
-import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
+import { clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
 import { retryLetter } from '@kvorum/client/internal/recipes/queue/managing/dead-letter.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
 import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
-import { countJobs, getJob, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
-import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/adding/new-job.js';
+import { boundedOldestWaiting } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
+import {
+  checkListArguments,
+  countJobs,
+  getJob,
+  type JobInfo,
+  jobStates,
+  listJobs,
+  PAGE_JOBS_MAX,
+} from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { checkGroup, checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/adding/new-job.js';
 import {
   type ProducerDeps,
   type QueueCall,
   queuePrefix,
 } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/managing/run-now.js';
-import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { ORDER_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -30,13 +37,12 @@ import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
 import { jobResult } from './job-result.js';
-import { REPLACE_JOB_MS, RESULT_WAIT_MS } from './limits.js';
-import { escaped, textPieces } from './ndjson.js';
-import { sendJsonPieces } from './paced-writer.js';
+import { JOB_PAGE_BYTES, REPLACE_JOB_MS, RESULT_WAIT_MS } from './limits.js';
 import { nodeError, producerDeps } from './producer-deps.js';
 import { integerIn, parseBytes, parseOverride, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
 import { ReplaceTurns } from './replace-turns.js';
 import { type Route, type RouteDeps, type Row, route } from './route.js';
+import { type JsonPart, objectParts, sendParts } from './stored-json.js';
 
 type OpenQueue = QueueCall<ProducerDeps> & { readonly name: string };
 type QueueQuery = QueryOf<typeof queueParameters>;
@@ -50,7 +56,9 @@ const jobParameters = { id: parseExactText, ...queueParameters };
 const changeParameters = { ...jobParameters, position: parsePosition };
 const removeParameters = { ...changeParameters, force: parseOverride };
 const resultParameters = { ...jobParameters, wait: parseWait };
-const clearParameters = { state: parseText, ...queueParameters };
+const groupParameters = { group: parseExactText, ...queueParameters };
+const clearParameters = { state: parseText, ...groupParameters };
+const listParameters = { ...clearParameters, limit: integerIn(1, PAGE_JOBS_MAX), cursor: parseExactText };
 const addParameters = {
   id: parseExactText,
   group: parseExactText,
@@ -69,7 +77,8 @@ const replaceTurns = new WeakMap<RouteDeps, ReplaceTurns>();
 
 export const queueRoutes: readonly Route[] = [
   queueRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
-  queueRoute({ ...reading, path: '/queues/{id}', parameters: queueParameters, hint: '/queues/{name}' }, describeQueue),
+  queueRoute({ ...reading, path: '/queues/{id}', parameters: groupParameters, hint: '/queues/{name}' }, describeQueue),
+  queueRoute({ ...reading, path: '/queues/{id}/jobs', parameters: listParameters }, sendJobs),
   queueRoute({ ...reading, path: '/queues/{id}/job', parameters: jobParameters }, describeJob),
   queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: removeParameters }, remove),
   queueRoute({ ...reading, path: '/queues/{id}/result', parameters: resultParameters }, sendResult),
@@ -100,20 +109,36 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   answer(exchange, { id, added });
 }
 
-async function describeQueue(exchange: Exchange, query: QueueQuery, node: RouteDeps): Promise<void> {
+async function describeQueue(
+  exchange: Exchange,
+  query: QueryOf<typeof groupParameters>,
+  node: RouteDeps,
+): Promise<void> {
+  const group = checkGroup(query.group);
   const queue = await openQueue(exchange, query, node);
   const { name, deps, prefix, deadline } = queue;
-  const counts = await countJobs(queue);
+  const counts = await countJobs(queue, group);
   const paused = (await deps.kv.get(pauseKey(prefix), deadline.step())) !== undefined;
-  answer(exchange, { name, ...counts, oldestWaitingMs: await oldestWaitingMs(queue), paused });
+  const { oldestWaitingMs, isPartial } = await boundedOldestWaiting(queue, { group });
+  answer(exchange, { name, group, ...counts, oldestWaitingMs, oldestWaitingIsPartial: isPartial || undefined, paused });
+}
+
+async function sendJobs(exchange: Exchange, query: QueryOf<typeof listParameters>, node: RouteDeps): Promise<void> {
+  const { group, limit, cursor } = query;
+  const [state, options] = [stateIn(query, jobStates), { group, limit, cursor }];
+  checkListArguments(state, options);
+  const queue = await openQueue(exchange, query, node);
+  const page = await listJobs(queue, state, { ...options, bytesMax: JOB_PAGE_BYTES }, String);
+  const jobs = page.jobs.flatMap((job, at) => [at === 0 ? '' : ',', ...jobParts(job)]);
+  const end = page.cursor === undefined ? ']}' : `],"cursor":${JSON.stringify(page.cursor)}}`;
+  return sendParts(exchange, ['{"jobs":[', ...jobs, end]);
 }
 
 async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   const job = await getJob(await openQueue(exchange, query, node), id, String, String);
   if (job === undefined) throw noSuchJob(id);
-  const { progress, value, ...fields } = job;
-  return sendStored(exchange, fields, { progress, value });
+  return sendParts(exchange, jobParts(job));
 }
 
 async function remove(exchange: Exchange, query: QueryOf<typeof removeParameters>, node: RouteDeps): Promise<void> {
@@ -139,7 +164,9 @@ async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParame
     timeoutMs,
   });
   const fields = { id, done: text !== undefined };
-  return text ? sendStored(exchange, fields, { result: text }) : answer(exchange, fields, fields.done ? 200 : 202);
+  return text
+    ? sendParts(exchange, objectParts(fields, { result: text }))
+    : answer(exchange, fields, fields.done ? 200 : 202);
 }
 
 async function runNow(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
@@ -158,12 +185,11 @@ async function retry(exchange: Exchange, query: ChangeQuery, node: RouteDeps): P
 }
 
 async function clear(exchange: Exchange, query: QueryOf<typeof clearParameters>, node: RouteDeps): Promise<void> {
-  if (query.state === undefined) throw refused('state', 'the parameter state is missing', clearStates.join(', '));
-  const state = checkClearState(query.state);
+  const [state, group] = [stateIn(query, clearStates), checkGroup(query.group)];
   const queue = await openToWrite(exchange, query, node, true);
   // Millions of jobs take longer than a connection may be silent. Node.js sets the limit again after the answer.
   exchange.request.socket.setTimeout?.(0);
-  answer(exchange, { deleted: await clearJobs(queue, state) });
+  answer(exchange, { deleted: await clearJobs(queue, state, group) });
 }
 
 async function openQueue(exchange: Exchange, query: QueueQuery, node: RouteDeps, isLong = false): Promise<OpenQueue> {
@@ -208,24 +234,15 @@ function answer(exchange: Exchange, body: object, status = 200): void {
   exchange.sendJson(status, body, ['Cache-Control', 'no-store']);
 }
 
-/** @param stored the last fields, as their stored texts */
-function sendStored(exchange: Exchange, fields: object, stored: Record<string, unknown>): Promise<void> {
-  const last = Object.entries(stored).flatMap(([name, text]) =>
-    // The parsed value is dropped at once: it can take twenty times the memory that the answer has waited for.
-    typeof text === 'string' ? { name, bytes: Buffer.from(text), isJson: jsonOrText(text) !== text } : [],
-  );
-  exchange.countAnswer(last.reduce((sum, { bytes }) => sum + bytes.length, 0));
-  // JSON stays as it is, with all digits of its numbers. Other text becomes a string.
-  function* pieces(): Generator<string> {
-    yield JSON.stringify(fields).slice(0, -1);
-    for (const { name, bytes, isJson } of last) {
-      yield `,"${name}":${isJson ? '' : '"'}`;
-      for (const piece of textPieces(bytes, 'utf8')) yield isJson ? piece : escaped(piece);
-      if (!isJson) yield '"';
-    }
-    yield '}';
-  }
-  return sendJsonPieces(exchange, pieces());
+function jobParts({ progress, value, ...fields }: JobInfo<string>): JsonPart[] {
+  return objectParts(fields, { progress, value });
+}
+
+function stateIn<State>({ state }: QueryOf<typeof clearParameters>, allowed: readonly State[]): State {
+  const known = allowed.find((each) => each === state);
+  if (known !== undefined) return known;
+  const given = state === undefined ? 'missing' : JSON.stringify(state);
+  throw refused('state', `the parameter state is ${given}`, allowed.join(', '));
 }
 
 function nameIn({ pathPart }: Exchange): string {

@@ -93,7 +93,7 @@ export function settingsOf(options: Omit<AddOneOptions, 'id'> & { readonly id?: 
   }
   const own = attempts === undefined && backoff === undefined ? undefined : JSON.stringify({ attempts, backoff });
   const delayMs = delay === undefined ? undefined : durationMs('delay', delay, 0) || undefined;
-  const group = options.group === undefined ? undefined : checkId(options.group, 'group', GROUP_BYTES_MAX);
+  const group = checkGroup(options.group);
   const other = group && ((delayMs && 'delay') || (priority && 'priority') || (replace && 'replace'));
   if (other) throw invalidArgument(other, `${other} would change the order of a group; leave out ${other} or group`);
   return { delayMs, priority, group, own, onDuplicate, replaces: replace };
@@ -131,6 +131,10 @@ export function checkJobOptions({
     attempts: attempts === undefined ? undefined : checkCount('attempts', attempts),
     backoff: backoff === undefined ? undefined : durationMs('backoff', backoff, 0),
   };
+}
+
+export function checkGroup(group: string | undefined): string | undefined {
+  return group === undefined ? undefined : checkId(group, 'group', GROUP_BYTES_MAX);
 }
 
 export function checkId(id: string, field = 'id', bytesMax = ID_BYTES_MAX): string {

@@ -1,5 +1,5 @@
 /**
- * `queue.clear`: deletes all waiting, delayed or dead jobs, a page at a time.
+ * `queue.clear`: deletes all waiting, delayed or dead jobs, or those of one group, a page at a time.
  *
  * It must work on a full node, where it is needed most. Such a node compacts its history early, so the pages are not
  * read at one revision. It refuses new data, so the transactions only delete. No value is read, because for HTTP
@@ -11,8 +11,8 @@ import { needsNewRead } from '../../recipe.js';
 import { chunksOf, type Size } from '../helpers/batches.js';
 import { repairGroups } from '../groups/group-repair.js';
 import { type JobKeys, keysOf, keysToDelete } from '../formats/job-keys.js';
-import { readerAt, revisionOf } from '../reading/job-lists.js';
-import { type Found, JobSearch } from '../reading/job-search.js';
+import { revisionOf, searchAt } from '../reading/job-lists.js';
+import type { Found } from '../reading/job-search.js';
 import { commitRemoval } from '../adding/order-keys.js';
 import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
 
@@ -33,7 +33,7 @@ export function checkClearState(state: unknown): ClearState {
 }
 
 /** Resolves with the number of deleted jobs. */
-export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState): Promise<number> {
+export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState, group?: string): Promise<number> {
   const began = await revisionOf(call);
   const history = call.deps.history();
   let cleared = 0;
@@ -49,7 +49,7 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
       throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
     let readAt: number | undefined = began;
     for (let from: string | undefined = ''; from !== undefined;) {
-      const [page, revision] = await pageOf(call, kind, from, readAt);
+      const [page, revision] = await pageOf(call, kind, group, from, readAt);
       const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
       const jobs = old.map(({ name }) => keysOf(call.prefix, name));
       await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, kind)));
@@ -73,12 +73,13 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
 async function pageOf(
   call: QueueCall<ProducerDeps>,
   state: Kind,
+  group: string | undefined,
   from: string,
   readAt: number | undefined,
 ): Promise<[page: Found[], revision: number]> {
   for (let revision = readAt ?? (await revisionOf(call)); ; revision = await revisionOf(call)) {
     try {
-      return [await new JobSearch(readerAt(call, revision), call.prefix)[state](PAGE_JOBS, from), revision];
+      return [await (await searchAt(call, revision, group))[state](PAGE_JOBS, from), revision];
     } catch (error) {
       if (!needsNewRead(error)) throw error;
     }

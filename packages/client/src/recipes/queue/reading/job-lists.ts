@@ -3,6 +3,11 @@
  *
  * No key stores a job's state. It follows from several keys: for example, a job whose mark has a lease is active, and
  * one whose mark has a ttl is delayed. So each call reads them as one snapshot, at one revision.
+ *
+ * The pages of a list have different revisions, because a cursor never expires. Waiting jobs are listed in three passes:
+ * those under `jobs`, the parked ones, and the heads of the groups that have advanced since the first page. A parked job
+ * that became a head may have escaped the first two passes. But it stays the head for as long as it waits, so the third
+ * pass finds it. Each pass leaves out the keys that were created after the first page, so producers cannot prolong it.
  */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions, shownOption } from '../../../base/call-options-check.js';
@@ -12,7 +17,18 @@ import type { CallOptions } from '../../../kv/call-options.js';
 import { wallMs } from '../../recipe.js';
 import { findCurrentJob } from '../adding/chains.js';
 import { attemptIn, type JobWorker } from '../formats/claim-token.js';
-import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, timeName, triesOf } from '../formats/job-keys.js';
+import { checkGroup } from '../adding/new-job.js';
+import {
+  groupKey,
+  type JobKeys,
+  keysOf,
+  nameIn,
+  ownOptionsOf,
+  parkedPrefix,
+  placeOf,
+  timeName,
+  triesOf,
+} from '../formats/job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
 import type { QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
@@ -75,11 +91,20 @@ export interface JobInfo<T = unknown> {
   readonly progress?: unknown;
 }
 
+/** The options of a queue's `counts` and `clear`. */
+export interface JobGroupOptions extends CallOptions {
+  /** Only the jobs of this group. To find its dead letters, the keys of all dead letters are read. */
+  readonly group?: string | undefined;
+}
+
 /** The options of a queue's `list`. */
-export interface JobListOptions extends CallOptions {
+export interface JobListOptions extends JobGroupOptions {
   /** The most jobs in the page, up to 1,000. Default 100. */
   readonly limit?: number | undefined;
-  /** The cursor of the page before. It never expires. */
+  /**
+   * The cursor of the page before. It never expires. A job that waits from the first page to the last is listed, and can be
+   * listed twice if its group advances meanwhile. Waiting and delayed jobs that are added after the first page can be missing.
+   */
   readonly cursor?: string | undefined;
 }
 
@@ -87,28 +112,37 @@ export interface JobListOptions extends CallOptions {
 export interface JobPage<T = unknown> {
   /** In the order of delivery; active jobs by their start. Jobs that wait behind another of their group come last, sorted by group. */
   readonly jobs: readonly JobInfo<T>[];
-  /** Pass it to `list` for the next page. Undefined on the last. */
+  /** Pass it to `list` for the next page. Undefined on the last. A page with a cursor can have fewer jobs than `limit`. */
   readonly cursor: string | undefined;
 }
+
+/** A job that a list has found, and the cursor that continues behind it. */
+type Placed = Found & { readonly place: string };
 
 /** Makes the `value` or the `progress` of a {@link JobInfo}. */
 type ToValue<T> = (json: string, keys: JobKeys) => T;
 
 export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satisfies readonly JobState[];
-const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', 'signal', 'timeoutMs']);
+const groupNames: ReadonlySet<string> = new Set(['group', 'signal', 'timeoutMs']);
+const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', ...groupNames]);
+/** `NAME/REVISION`, with the revision of the first page, or `GROUP/REVISION/heads` in the third pass. In 0.7.0 it is a name. */
+const cursorParts = /^([^/]*)(?:\/(\d{1,16})(\/heads)?)?$/;
+/** How many jobs a page with a limit on its size reads at once. */
+const SIZED_JOBS_AT_ONCE = 4;
 const PAGE_JOBS = 100;
 export const PAGE_JOBS_MAX = 1_000;
 /** For the command: the text of each job's `value`, with its numbers as they are stored. */
 export const storedTexts = new WeakMap<JobInfo, string>();
 
-export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCounts> {
+export async function countJobs(call: QueueCall<QueueStore>, group?: string): Promise<QueueCounts> {
   const { deps, prefix, deadline } = call;
   const revision = await revisionOf(call);
+  if (group !== undefined) return countGroup(call, revision, group);
   const count = async (kind: QueuePart): Promise<number> =>
     deps.countShallow({ prefix: queueKey(prefix, kind), revision, ...deadline.step() });
   const [jobs, parked, marks, active, dead, oversized] = await Promise.all([
     count('jobs'),
-    count('parked').catch(ifParkedIsDenied(0)),
+    count('parked').catch(ifDenied(0)),
     count('marks'),
     heldJobs(call, revision),
     count('dead'),
@@ -122,8 +156,16 @@ export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCount
   return { waiting: jobs - marked + parked, delayed, active: held + cancelled, dead };
 }
 
-export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
-  return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
+async function countGroup(call: QueueCall<QueueStore>, revision: number, group: string): Promise<QueueCounts> {
+  const search = await searchAt(call, revision, group);
+  const [parked, waiting, delayed, active, dead] = await Promise.all([
+    call.deps.countShallow({ prefix: parkedPrefix(call.prefix, group), revision, ...call.deadline.step() }),
+    search.waiting(1),
+    search.delayed(1),
+    heldHead(call, revision, group),
+    search.dead(Number.POSITIVE_INFINITY),
+  ]);
+  return { waiting: waiting.length + parked, delayed: delayed.length, active: active.length, dead: dead.length };
 }
 
 export async function getJob<T>(
@@ -140,41 +182,85 @@ export async function getJob<T>(
   return job?.cancelled ? undefined : job;
 }
 
+/** Returns the group, and the options that any call has. */
+export function checkGroupOptions(options: JobGroupOptions): [group: string | undefined, rest: CallOptions] {
+  checkOptions(options, groupNames);
+  const { group, ...rest } = options;
+  return [checkGroup(group), rest];
+}
+
 export function checkListArguments(state: JobState, options: JobListOptions): void {
   if (!jobStates.includes(state)) {
     throw invalidArgument('state', `the state is ${JSON.stringify(state)}; allowed: ${jobStates.join(', ')}`);
   }
   checkOptions(options, listNames);
+  checkGroup(options.group);
   const { limit = PAGE_JOBS, cursor = '' } = options;
   if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_JOBS_MAX) {
     throw invalidArgument('limit', `limit is ${shownOption(limit)}; allowed: an integer from 1 to ${PAGE_JOBS_MAX}`);
   }
-  if (typeof cursor !== 'string') {
-    throw invalidArgument('cursor', `cursor is of type ${typeof cursor}; allowed: the cursor of the page before`);
+  if (typeof cursor !== 'string' || !cursorParts.test(cursor)) {
+    const given = typeof cursor === 'string' ? 'not from a list of jobs' : `of type ${typeof cursor}`;
+    throw invalidArgument('cursor', `cursor is ${given}; allowed: the cursor of the page before`);
   }
 }
 
-/** The cursor is the name of the last job, or its `place`. */
+/** With `bytesMax`, the page ends soon after its jobs have reached that size as JSON. */
 export async function listJobs<T>(
   call: QueueCall<QueueStore>,
   state: JobState,
-  options: JobListOptions,
+  options: JobListOptions & { readonly bytesMax?: number },
   toValue: ToValue<T>,
   toProgress?: ToValue<unknown>,
 ): Promise<JobPage<T>> {
-  const { limit = PAGE_JOBS, cursor = '' } = options;
+  const { limit = PAGE_JOBS, bytesMax } = options;
   const revision = await revisionOf(call);
-  const search = new JobSearch(readerAt(call, revision), call.prefix);
-  const found: (Found & { readonly place?: string })[] =
-    state === 'active'
-      ? (await heldJobs(call, revision))
-          .filter(({ place }) => place > cursor)
-          .sort((a, b) => (a.place < b.place ? -1 : 1))
-      : await search[state](limit + 1, `${cursor}\0`);
-  if (state === 'waiting') found.push(...(await search.parked(limit + 1 - found.length, `${cursor}\0`)));
-  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue, toProgress)));
-  const last = found.length > limit ? found[limit - 1] : undefined;
-  return { jobs: jobs.flatMap((job) => job ?? []), cursor: last?.place ?? last?.name };
+  const found = await findJobs(call, revision, state, limit + 1, options);
+  const jobs: JobInfo<T>[] = [];
+  let read = 0;
+  for (let left = bytesMax ?? 1; left > 0 && read < Math.min(limit, found.length);) {
+    const some = found.slice(read, bytesMax ? Math.min(limit, read + SIZED_JOBS_AT_ONCE) : limit);
+    read += some.length;
+    for (const job of await Promise.all(some.map((each) => infoOf(call, revision, each, toValue, toProgress)))) {
+      // The third pass also finds heads that are active or delayed.
+      if (job === undefined || (state === 'waiting' && job.state !== state)) continue;
+      jobs.push(job);
+      if (bytesMax) left -= new TextEncoder().encode(JSON.stringify(job)).length;
+    }
+  }
+  return { jobs, cursor: read < found.length ? found[read - 1]?.place : undefined };
+}
+
+async function findJobs(
+  call: QueueCall<QueueStore>,
+  revision: number,
+  state: JobState,
+  limit: number,
+  { cursor = '', group }: JobListOptions,
+): Promise<Placed[]> {
+  if (state === 'active') {
+    const held = await (group === undefined ? heldJobs(call, revision) : heldHead(call, revision, group));
+    return held.filter(({ place }) => place > cursor).sort((a, b) => (a.place < b.place ? -1 : 1));
+  }
+  const [, after = '', first = revision, thirdPass] = cursorParts.exec(cursor) ?? [];
+  const [from, began] = [`${after}\0`, Number(first)];
+  const search = await searchAt(call, revision, group, began);
+  const jobs = thirdPass ? [] : await search[state](limit, from);
+  if (state === 'waiting' && !thirdPass) jobs.push(...(await search.parked(limit - jobs.length, from)));
+  const found: Placed[] = jobs.map((job) => ({ ...job, place: `${job.name}/${began}` }));
+  if (state !== 'waiting' || began === revision) return found;
+  const groups = await search.advancedGroups(limit - found.length, thirdPass ? from : '');
+  return [...found, ...groups.map(({ name, head = '' }) => ({ name: head, place: `${name}/${began}/heads` }))];
+}
+
+/** @param began the search leaves out waiting and delayed jobs that were written after this revision */
+export async function searchAt(call: QueueCall<QueueStore>, revision: number, group?: string, began?: number) {
+  const head = group && (await headOf(call, revision, group));
+  return new JobSearch(readerAt(call, revision), call.prefix, { group, head, began });
+}
+
+async function headOf({ deps, prefix, deadline }: QueueCall<QueueStore>, revision: number, group: string) {
+  return (await deps.kv.get(groupKey(prefix, group), { revision, ...deadline.step() }))?.text();
 }
 
 /** A list waits until its expired keys are deleted. That matters for marks, but results expire all the time. */
@@ -184,21 +270,47 @@ export async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStor
   return any.revision();
 }
 
-export function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): KeyReader {
+export function readerAt(call: QueueCall<QueueStore>, revision: number): KeyReader {
+  const { deps, prefix, deadline } = call;
+  let held: ReturnType<typeof heldJobs> | undefined;
   return {
     async list(range, limit) {
-      const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
-      const isParked = range.start.startsWith(queueKey(prefix, 'parked'));
-      const rows = await (isParked ? list.toArray().catch(ifParkedIsDenied([])) : list.toArray());
-      return rows.map((row) => ({ key: row.keyText(), expiresAtMs: row.expiresAtMs, modRevision: row.modRevision }));
+      const isIn = (part: QueuePart): boolean => range.start.startsWith(queueKey(prefix, part));
+      const keysOnly = !isIn('groups');
+      const list = deps.kv.list({ prefix, ...range, limit, revision, keysOnly, lifetimes: true, ...deadline.step() });
+      const rows = await (isIn('parked') || isIn('groups') ? list.toArray().catch(ifDenied([])) : list.toArray());
+      return rows.map((row) => {
+        const { expiresAtMs, modRevision, createRevision } = row;
+        return {
+          key: row.keyText(),
+          expiresAtMs,
+          modRevision,
+          createRevision,
+          head: keysOnly ? undefined : row.text(),
+        };
+      });
     },
-    count: async (range) => kv.count({ prefix, ...range, revision, ...deadline.step() }),
+    async count(range) {
+      held ??= heldJobs(call, revision);
+      const marks = (await held).flatMap((job) => (job.isCancelled ? queueKey(prefix, 'marks', job.name) : []));
+      const cancelled = marks.filter((key) => key >= range.start && key < range.end).length;
+      return (await deps.kv.count({ prefix, ...range, revision, ...deadline.step() })) - cancelled;
+    },
   };
 }
 
-/** A role with a grant for each folder may have none for `parked`. The dashboard's errors have a code, but another class. */
-function ifParkedIsDenied<Empty>(empty: Empty): (error: Error & { readonly code?: unknown }) => Empty | Promise<never> {
+/** A role with a grant for each folder may have none for those of groups. The dashboard's errors have a code, but another class. */
+function ifDenied<Empty>(empty: Empty): (error: Error & { readonly code?: unknown }) => Empty | Promise<never> {
   return (error) => (error.code === 'PERMISSION_DENIED' ? empty : Promise.reject(error));
+}
+
+/** A group's only active job is its head, which still counts as held after a cancel. */
+async function heldHead(call: QueueCall<QueueStore>, revision: number, group: string): Promise<Placed[]> {
+  const name = await headOf(call, revision, group);
+  if (name === undefined) return [];
+  const keys = keysOf(call.prefix, name);
+  const [mark, tries] = await call.deps.kv.getMany([keys.mark, keys.tries], { revision, ...call.deadline.step() });
+  return isHeld(mark, tries) ? [{ name, place: name }] : [];
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */

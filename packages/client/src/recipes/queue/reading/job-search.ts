@@ -3,16 +3,19 @@
  *
  * A waiting job is a key under `jobs` without one under `marks`, and there is no index of those. So the two ranges are
  * compared page by page, and a long run of marked jobs is skipped by a binary search over the counts of both.
+ *
+ * A search in one group reads the same folders, but only the part of each that can belong to the group.
  */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
 import {
   digits,
+  groupKey,
   keysOf,
   nameIn,
+  parkedPrefix,
   placeOf,
   POSITION_DIGITS,
   priorityEndMs,
-  timeIn,
   timeName,
 } from '../formats/job-keys.js';
 import { endOf } from '../formats/queue-prefix.js';
@@ -27,6 +30,7 @@ export interface KeyRange {
 export interface KeyReader {
   /** @param limit 0: all */
   list(range: KeyRange, limit: number): Promise<readonly (Omit<Found, 'name'> & { readonly key: string })[]>;
+  /** Leaves out the marks of cancelled jobs, because those have no job. */
   count(range: KeyRange): Promise<number>;
 }
 
@@ -36,35 +40,50 @@ export interface Found {
   readonly expiresAtMs?: number | undefined;
   /** Of the key by which it was found: the job, its mark or its dead letter. */
   readonly modRevision?: number | undefined;
+  readonly createRevision?: number | undefined;
+  /** Of a group's key: the name of the group's first job. */
+  readonly head?: string | undefined;
+}
+
+/** Which jobs a search finds. */
+export interface Scope {
+  readonly group?: string | undefined;
+  /** The name of that group's first job, if it has one. */
+  readonly head?: string | undefined;
+  /** Jobs whose key was written after this revision are left out. */
+  readonly began?: number | undefined;
 }
 
 const PAGE_ROWS_MIN = 32;
 const PAGE_ROWS_MAX = 1_000;
 /** After this many marked jobs in a row, counting finds the next free one sooner than listing. */
 const MARKED_MAX = 4_000;
-const PARKED_PAGE_ROWS = 64;
-const PARKED_PAGES_MAX = 250;
 
 /** All methods find jobs in the order of delivery, from the name `from` on, and before the name `to`. */
 export class JobSearch {
   readonly #reader: KeyReader;
   readonly #prefix: string;
+  readonly #scope: Scope;
+  readonly #isOld = ({ modRevision = 0 }: Found): boolean => modRevision <= (this.#scope.began ?? modRevision);
 
-  constructor(reader: KeyReader, prefix: string) {
+  constructor(reader: KeyReader, prefix: string, scope: Scope = {}) {
     this.#reader = reader;
     this.#prefix = prefix;
+    this.#scope = scope;
   }
 
   /** The jobs without a mark. */
   async waiting(limit: number, from = '', to?: string): Promise<Found[]> {
     const found: Found[] = [];
-    let marked = 0;
+    let [marked, newer] = [0, 0];
     for (let start: string | undefined = from; start !== undefined && found.length < limit;) {
-      const { rows, next } = await this.#page('jobs', limit + marked, start, to);
+      const { rows, next } = await this.#page('jobs', limit + marked + newer, start, to);
       const marks = rows.length === 0 ? [] : await this.#reader.list(this.#range('marks', start, next ?? to), 0);
       const taken = new Set(marks.map(({ key }) => nameIn(key, queueKey(this.#prefix, 'marks'))));
       const free = rows.filter(({ name }) => !taken.has(name));
-      for (const { name, modRevision } of free) found.push({ name, modRevision });
+      const old = free.filter(this.#isOld);
+      for (const { name, modRevision } of old) found.push({ name, modRevision });
+      newer += free.length - old.length;
       marked = free.length === 0 ? marked + rows.length : 0;
       start = next;
       if (start === undefined || marked < MARKED_MAX) continue;
@@ -76,24 +95,33 @@ export class JobSearch {
 
   /** The jobs behind the heads of their groups. */
   parked(limit: number, from = ''): Promise<Found[]> {
-    return this.#first('parked', limit, from, () => true);
+    return this.#first('parked', limit, from, this.#isOld);
   }
 
   /** The marks with a time to live. */
   delayed(limit: number, from = ''): Promise<Found[]> {
-    return this.#first('marks', limit, from, ({ expiresAtMs }) => expiresAtMs !== undefined);
+    return this.#first('marks', limit, from, (row) => row.expiresAtMs !== undefined && this.#isOld(row));
   }
 
   dead(limit: number, from = ''): Promise<Found[]> {
-    return this.#first('dead', limit, from, () => true);
+    const { group } = this.#scope;
+    return this.#first('dead', limit, from, ({ name }) => !group || keysOf(this.#prefix, name).group === group);
   }
 
-  /**
-   * Looks at the first waiting job of each priority, and the first parked one of each group. A job that has become the
-   * head of its group can be older, because it has moved behind newer jobs. 0 if none is waiting.
-   */
+  /** The keys of the groups, by their escaped names. */
+  groups(limit: number, from = ''): Promise<Found[]> {
+    return this.#first('groups', limit, from, () => true);
+  }
+
+  /** The keys of the groups that have existed since the revision `began`, and have had a new head since. */
+  advancedGroups(limit: number, from = ''): Promise<Found[]> {
+    const { began = 0 } = this.#scope;
+    return this.#first('groups', limit, from, (row) => (row.createRevision ?? 0) <= began && !this.#isOld(row));
+  }
+
+  /** Looks at the first waiting job of each priority. 0 if none is waiting. Groups can have older jobs: see `backlog.ts`. */
   async oldestWaitingMs(nowMs: number): Promise<number> {
-    let ageMs = nowMs - (await this.#oldestParkedMs(nowMs));
+    let ageMs = 0;
     for (let from = ''; from < timeName(nowMs);) {
       const [first] = await this.waiting(1, from, timeName(nowMs));
       if (first === undefined) break;
@@ -102,18 +130,6 @@ export class JobSearch {
       from = dueAtMs === undefined ? `${first.name}\0` : timeName(priorityEndMs(priority, nowMs) + 1);
     }
     return ageMs;
-  }
-
-  /** There is no index by age, so with many large groups this sees only some. */
-  async #oldestParkedMs(nowMs: number): Promise<number> {
-    let oldestMs = nowMs;
-    for (let from: string | undefined = '', pages = 0; from !== undefined && pages < PARKED_PAGES_MAX; pages += 1) {
-      const { rows, next } = await this.#page('parked', PARKED_PAGE_ROWS, from);
-      for (const { name } of rows) oldestMs = Math.min(oldestMs, timeIn(keysOf(this.#prefix, name).name) ?? nowMs);
-      // Skips the rest of the last group.
-      from = next?.replace(/%:.*/s, '%;');
-    }
-    return oldestMs;
   }
 
   async #first(part: QueuePart, limit: number, from: string, isWanted: (row: Found) => boolean): Promise<Found[]> {
@@ -136,7 +152,8 @@ export class JobSearch {
   ): Promise<{ rows: Found[]; next: string | undefined }> {
     const folder = queueKey(this.#prefix, part);
     const limit = Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, wanted));
-    const listed = await this.#reader.list(this.#range(part, from, to), limit);
+    const range = this.#range(part, from, to);
+    const listed = this.#scope.group && range.start >= range.end ? [] : await this.#reader.list(range, limit);
     const rows = listed.flatMap(({ key, ...row }) => {
       const name = nameIn(key, folder);
       return name === undefined ? [] : { name, ...row };
@@ -172,6 +189,18 @@ export class JobSearch {
 
   #range(part: QueuePart, from: string, to: string | undefined): KeyRange {
     const folder = queueKey(this.#prefix, part);
-    return { start: folder + from, end: to === undefined ? endOf(folder) : folder + to };
+    const { start, end } = this.#rangeOfScope(part) ?? { start: folder, end: endOf(folder) };
+    const before = to === undefined || folder + to > end ? end : folder + to;
+    return { start: folder + from > start ? folder + from : start, end: before };
+  }
+
+  /** Undefined if the jobs of the scope can be anywhere in this folder. */
+  #rangeOfScope(part: QueuePart): KeyRange | undefined {
+    const { group, head } = this.#scope;
+    if (group === undefined || part === 'dead') return undefined;
+    const parked = parkedPrefix(this.#prefix, group);
+    if (part === 'parked') return { start: parked, end: `${parked}~` };
+    const key = part === 'groups' ? groupKey(this.#prefix, group) : queueKey(this.#prefix, part, head ?? '');
+    return { start: key, end: head === undefined ? key : `${key}\0` };
   }
 }
