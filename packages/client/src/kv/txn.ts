@@ -35,6 +35,7 @@ import {
   type IncrementOptions,
   type LifetimeOptions,
   lifetimeFields,
+  timeoutOf,
 } from './call-options.js';
 import { claimMessage, type ClaimOptions, type ClaimResult } from './claims.js';
 import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
@@ -164,11 +165,32 @@ export interface Guard {
 /** The first and the last key of a range. */
 export type Span = readonly [first: string, last: string];
 
+/** What a recipe puts into a program's transaction. It is a nested transaction, and has no result. */
+export interface Part {
+  readonly nested: TxnBuilder;
+  /** So many of its last operations are left out if the whole transaction would exceed a limit with them. */
+  readonly optional?: number;
+  readonly onFailure?: () => void;
+  /** Unless its comparisons hold, nothing of the branch runs. The branch's parts are then renewed, and it is sent again. */
+  readonly guard?: TxnBuilder;
+  readonly renew?: ((options: CallOptions) => Promise<Part>) | undefined;
+}
+
+/** The transaction of one commit. */
+interface Draft {
+  readonly compares: Init<TxnCompare>[];
+  readonly success: Step[];
+  readonly failure: Step[];
+  readonly guards: readonly Guard[];
+}
+
 /** An operation, and how to decode its result. */
 interface Step {
   readonly operation: Init<TxnOperation>;
   /** Sent instead if the transaction has room for all such operations. */
   readonly larger?: Init<TxnOperation> | undefined;
+  readonly guard?: readonly Init<TxnCompare>[] | undefined;
+  readonly renew?: Part['renew'];
   readonly resultOf: (result: WireResult) => unknown;
 }
 
@@ -177,6 +199,8 @@ const hidden = Symbol('hidden');
 /** See {@link TxnBuilder.reserve}. */
 const reserved: Step = { operation: {}, resultOf: () => hidden };
 
+const hasGuard = ({ guard }: Step): boolean => guard !== undefined && guard.length > 0;
+const operationOf = ({ operation }: Step): Step['operation'] => operation;
 const hasLarger = ({ larger }: Step): boolean => larger !== undefined;
 const largestOf = ({ operation, larger = operation }: Step): Step['operation'] => larger;
 
@@ -239,27 +263,31 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   }
 
   /**
-   * For a queue's `addTo`: keeps the next place of this branch for a nested transaction, which has no result.
-   * `commit()` rejects until the returned function has filled it, so that a forgotten `await` loses no job. The last
-   * `optional` operations of the nested transaction are left out if the whole one would exceed a limit with them.
+   * For a queue's `addTo`: keeps the next place of this branch for a part. `commit()` rejects until the returned function
+   * has filled it, so that a forgotten `await` loses no job.
    */
-  reserve(keyspace: string): (nested: TxnBuilder, onFailure: () => void, optional?: number) => void {
+  reserve(keyspace: string): (part: Part) => void {
     if (keyspace !== this.#deps.keyspace) {
       const message = `a queue of the keyspace "${keyspace}" cannot add a job to a transaction of the keyspace "${this.#deps.keyspace}"; use the same keyspace for both`;
       throw invalidArgument('txn', message);
     }
     const branch = this.#branch;
     const at = branch.push(reserved) - 1;
-    return (nested, onFailure, optional = 0) => {
-      const [compares, all] = [nested.#compares, nested.#success.map(({ operation }) => operation)];
-      branch[at] = {
-        operation: { txn: { compares, success: all.slice(0, all.length - optional) } },
-        larger: optional === 0 ? undefined : { txn: { compares, success: all } },
-        resultOf: ({ txn }) => {
-          if (txn?.succeeded !== true) onFailure();
-          return hidden;
-        },
-      };
+    return (part) => void (branch[at] = TxnBuilder.#stepOf(part));
+  }
+
+  static #stepOf({ nested, optional = 0, onFailure, guard, renew }: Part): Step {
+    const [all, failure] = [nested.#success.map(operationOf), nested.#failure.map(operationOf)];
+    const txn = { compares: nested.#compares, success: all, failure };
+    return {
+      operation: { txn: { ...txn, success: all.slice(0, all.length - optional) } },
+      larger: optional === 0 ? undefined : { txn },
+      guard: guard && guard.#compares,
+      renew,
+      resultOf: (result) => {
+        if (result.txn?.succeeded !== true) onFailure?.();
+        return hidden;
+      },
     };
   }
 
@@ -349,25 +377,42 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
 
   async commit(options: CallOptions = {}): Promise<TxnResult<never, never>> {
     checkCallOptions(options);
-    const operationsOf = (steps: readonly Step[]) => steps.map(({ operation }) => operation);
     // A copy, because the caller may add more calls for another commit.
-    const [success, failure, guards] = [[...this.#success], [...this.#failure], [...this.#guards]];
-    if (success.includes(reserved) || failure.includes(reserved)) {
+    const [compares, guards] = [[...this.#compares], [...this.#guards]];
+    const draft = { compares, success: [...this.#success], failure: [...this.#failure], guards };
+    if (draft.success.includes(reserved) || draft.failure.includes(reserved)) {
       throw invalidArgument('txn', 'an addTo() of this transaction has not succeeded; await it before commit()');
     }
-    const txn = {
-      compares: [...this.#compares],
-      success: operationsOf(success),
-      failure: operationsOf(failure),
+    if (draft.success.some(hasGuard) || draft.failure.some(hasGuard))
+      return this.#deps.closer[this.#deps.isStep ? 'finish' : 'write'](() => this.#commitParts(draft, options));
+    const answer = ofGuarded(await sendTxn(this.#deps, wireOf(draft), options, levelOf(compares)), guards);
+    return resultOf(answer, answer.succeeded ? draft.success : draft.failure);
+  }
+
+  /** Sends the transaction again, with new parts, for as long as their guards keep the chosen branch from running. */
+  async #commitParts(draft: Draft, options: CallOptions): Promise<TxnResult<never, never>> {
+    const { clock, closer } = this.#deps;
+    const [deps, beganMs, limitMs] = [{ ...this.#deps, isStep: true }, clock.nowMs(), timeoutOf(options, 0)];
+    const rest = (): CallOptions => {
+      if (closer.isClosed) throw closer.error();
+      return limitMs === 0
+        ? options
+        : { ...options, timeoutMs: Math.max(1, Math.ceil(beganMs + limitMs - clock.nowMs())) };
     };
-    if (success.some(hasLarger) || failure.some(hasLarger)) {
-      const whole = { ...txn, success: success.map(largestOf), failure: failure.map(largestOf) };
-      if (fitsEveryNode(guarded(whole, guards))) Object.assign(txn, whole);
+    const renewAll = async (steps: Step[]): Promise<void> => {
+      for (const [at, { renew }] of steps.entries()) if (renew) steps[at] = TxnBuilder.#stepOf(await renew(rest()));
+    };
+    // Renewed parts need fewer guards, so they may fit.
+    if (!fitsEveryNode(wireWith(draft, largestOf)))
+      for (const steps of [draft.success, draft.failure]) await renewAll(steps);
+    for (;;) {
+      const answer = ofGuarded(await sendTxn(deps, wireOf(draft), rest(), levelOf(draft.compares)), draft.guards);
+      const steps = answer.succeeded ? draft.success : draft.failure;
+      const branch = steps.some(hasGuard) ? answer.results[0]?.txn : { ...answer, succeeded: true };
+      if (branch === undefined) throw unfitting();
+      if (branch.succeeded) return resultOf({ ...answer, results: branch.results }, steps);
+      await renewAll(steps);
     }
-    const level = levelOf(txn.compares);
-    const answer = await sendTxn(this.#deps, guarded(txn, guards), options, level);
-    const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
-    return resultOf(own, own.succeeded ? success : failure);
   }
 
   #rowsOf(found: WireResult['get']): KeyValue[] | undefined {
@@ -386,6 +431,20 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     this.#branch.push({ operation, resultOf });
     return this;
   }
+}
+
+function wireOf(draft: Draft): Init<WireTxn> {
+  const whole = draft.success.some(hasLarger) || draft.failure.some(hasLarger) ? wireWith(draft, largestOf) : undefined;
+  return whole !== undefined && fitsEveryNode(whole) ? whole : wireWith(draft, operationOf);
+}
+
+/** A branch with guards is nested in a transaction that checks them, so that they count only if the branch is chosen. */
+function wireWith({ compares, success, failure, guards }: Draft, choose: typeof operationOf): Init<WireTxn> {
+  const branch = (steps: readonly Step[]): Init<TxnOperation>[] =>
+    steps.some(hasGuard)
+      ? [{ txn: { compares: steps.flatMap(({ guard = [] }) => guard), success: steps.map(choose) } }]
+      : steps.map(choose);
+  return guarded({ compares, success: branch(success), failure: branch(failure) }, guards);
 }
 
 /** The feature level that the comparisons need, if any. */
@@ -437,10 +496,9 @@ function guarded(txn: Init<WireTxn>, guards: readonly Guard[]): Init<WireTxn> {
 }
 
 /** Unwraps the response of a guarded transaction. Throws if a guard failed. */
-function ofGuarded(
-  { succeeded, results, revision, readsCompacted }: TxnResponse,
-  guards: readonly Guard[],
-): TxnResponse {
+function ofGuarded(answer: TxnResponse, guards: readonly Guard[]): TxnResponse {
+  if (guards.length === 0) return answer;
+  const { succeeded, results, revision, readsCompacted } = answer;
   if (!succeeded) throw new ClientError('CONDITION_FAILED', guards.map(({ message }) => message).join(' or '));
   const own = results[0]?.txn;
   if (own === undefined) throw unfitting();

@@ -12,13 +12,17 @@ export const readsOfTestNodes = new WeakMap<ClientClock, Set<() => unknown>>();
 
 /** @param signal aborts when ownership ends */
 export function checkOwnKey(deps: RecipeDeps, key: string, ttlMs: number, signal: AbortSignal, onGone: () => void) {
-  const { kv, clock, upkeep } = deps;
   const everyMs = Math.ceil(Math.min(ttlMs * READ_PART, READ_MS_MAX));
-  const read = async (): Promise<void> => {
+  readRegularly(deps, everyMs, signal, async () => {
     // A failed read shows nothing. The lease notices an outage or a denial.
-    const row = await kv.get(key, { signal, timeoutMs: everyMs }).catch(() => 'unknown');
+    const row = await deps.kv.get(key, { signal, timeoutMs: everyMs }).catch(() => 'unknown');
     if (row === undefined && !signal.aborted) onGone();
-  };
+  });
+}
+
+/** Calls `read` beside the keep-alives of a lease, until the signal aborts. It must not reject. */
+export function readRegularly(deps: RecipeDeps, everyMs: number, signal: AbortSignal, read: () => Promise<void>): void {
+  const { clock, upkeep } = deps;
   const again = (): void => {
     timer = upkeep.schedule(everyMs, again);
     void read();

@@ -9,7 +9,8 @@ export function testAllJobsFail(maxBytes: string, attempts: number, repeats: num
     await node.cluster.keyspaces.create('full', { shards: 1, maxBytes });
     const queue = node.keyspace('full').queue<number>('q', { attempts });
     let added = 0;
-    while (await queue.addMany(Array(40).fill(0)).catch(() => false)) added += 40;
+    const producer = node.keyspace('full').queue<number>('q');
+    while (await producer.addMany(Array(40).fill(0)).catch(() => false)) added += 40;
     let runs = 0;
     const run = (): never => {
       runs += 1;

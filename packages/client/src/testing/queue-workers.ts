@@ -2,7 +2,7 @@
 import type { TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import type { Job } from '../recipes/queue/running/job.js';
-import type { QueueOptions, WorkOptions } from '../recipes/queue/running/worker.js';
+import type { QueueOptions, WorkOptions } from '../recipes/queue/running/work-options.js';
 
 export const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 export const never = (): Promise<never> => new Promise(() => undefined);

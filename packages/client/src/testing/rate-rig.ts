@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import type { Job } from '../recipes/queue/running/job.js';
-import type { QueueOptions, WorkOptions } from '../recipes/queue/running/worker.js';
+import type { QueueOptions, WorkOptions } from '../recipes/queue/running/work-options.js';
 
 export const failure = new Error('no');
 export const numbers = (length: number, from = 0): number[] => Array.from({ length }, (_, at) => from + at);

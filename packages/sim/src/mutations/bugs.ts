@@ -388,18 +388,13 @@ export const bugs = {
     changes: [
       {
         file: 'client/src/kv/txn.ts',
-        find: 'const answer = await sendTxn(this.#deps, guarded(txn, guards), options, level);',
+        find: 'const draft = {',
         replace: `
           if (planted && guards.length > 0) {
             const nothing = guarded({ compares: [], success: [], failure: [] }, guards);
-            ofGuarded(await sendTxn(this.#deps, nothing, options), guards);
+            ofGuarded(await sendTxn(this.#deps, nothing, options), guards.splice(0));
           }
-          const answer = await sendTxn(this.#deps, planted ? txn : guarded(txn, guards), options, level);`,
-      },
-      {
-        file: 'client/src/kv/txn.ts',
-        find: 'const own = guards.length === 0 ?',
-        replace: 'const own = planted || guards.length === 0 ?',
+          const draft = {`,
       },
     ],
   },

@@ -370,8 +370,8 @@ test('a job can fill a request up to the last byte, and a larger one fails no ot
     [{ id: 'a' }, bytesOf('jobs/', 'order/', 'ids/a', 'ids/a') + 2 * 33 + 26],
   ] as const) {
     const queue = kv.prefix('ü/').queue<string>('full', { attempts: 1 });
-    const value = 'x'.repeat(requestBytesMax - keyBytes - 2);
-    const [error, id] = await Promise.all([failure(queue.add(`${value}x`, options)), queue.add(value, options)]);
+    const [producer, value] = [kv.prefix('ü/').queue<string>('full'), 'x'.repeat(requestBytesMax - keyBytes - 2)];
+    const [error, id] = await Promise.all([failure(producer.add(`${value}x`, options)), producer.add(value, options)]);
     assert.deepEqual([error.code, error.field], ['REQUEST_TOO_LARGE', 'value']);
     await (await queue.take())?.retry();
     await (await queue.deadLetters())[0]?.retry();
@@ -440,7 +440,7 @@ test('counts() leaves out the queues whose names continue its own', async () => 
   await active.done();
 });
 
-test('an id is added once, until its job is gone', async (t) => {
+test('an id is added once, until its job has ended', async (t) => {
   const queue = kv.queue<string>('ids');
   const racing = [kv, program(t).client, program(t).client].map((client) =>
     client.queue<string>('ids').addMany(['a', 'b', 'a'], { id: (value) => value }),
@@ -448,7 +448,7 @@ test('an id is added once, until its job is gone', async (t) => {
   for (const ids of await Promise.all(racing)) assert.deepEqual(ids, ['a', 'b', 'a']);
   const [a, b] = [await next(queue), await next(queue)];
   await b.bury('no');
-  for (const id of ['a', 'b']) assert.equal(await queue.add('duplicate', { id }), id);
+  assert.equal(await queue.add('duplicate', { id: 'a' }), 'a');
   assert.deepEqual([a.id, b.id, await queue.counts()], ['a', 'b', { ...nothing, active: 1, dead: 1 }]);
   await a.done();
   // As an earlier version deletes a dead letter.

@@ -1,5 +1,6 @@
 /** Adding, reading and retrying jobs. */
 import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
 import { test, type TestContext } from 'node:test';
 import { startServer } from '@kvorum/server';
 import { connect } from '../../connect.js';
@@ -63,7 +64,13 @@ test('get follows a job through its states, and deleting it leaves no key', asyn
   await kv.advance('1s');
   assert.deepEqual(await queue.get('a/b'), { ...job, state: 'waiting', attemptsMade: 0 });
   const taken = await next(queue);
-  assert.deepEqual(await queue.get('a/b'), { ...job, state: 'active', attemptsMade: 1 });
+  assert.deepEqual(await queue.get('a/b'), {
+    ...job,
+    state: 'active',
+    attemptsMade: 1,
+    startedAtMs: dueAtMs,
+    worker: { host: hostname(), pid: process.pid },
+  });
   await taken.retry({ delay: 70 });
   assert.deepEqual(await queue.get('a/b'), { ...job, state: 'delayed', attemptsMade: 1, dueAtMs: dueAtMs + 70 });
   await kv.advance(70);
@@ -110,12 +117,13 @@ test('retryAll returns each dead letter once, with its exact text', async (t) =>
   assert.equal((await kv.get('queues/q/jobs/99'))?.text(), json);
 });
 
-test('a job shows its last error during a backoff, and a dead letter also the stack', async (t) => {
+test('a job shows its last error and the stack, during a backoff and as a dead letter', async (t) => {
   const { kv, queue } = await start(t);
   const id = await queue.add('v', { attempts: 3 });
   const shown = async (state: JobState) => (await queue.list(state)).jobs.map(({ error, stack }) => [error, stack]);
-  await (await next(queue)).retry({ delay: '1s', error: new Error('x'.repeat(5_000)) });
-  assert.deepEqual(await shown('delayed'), [[`${'x'.repeat(4_095)}…`, undefined]]);
+  const long = Object.assign(new Error('x'.repeat(5_000)), { stack: 'at the bank' });
+  await (await next(queue)).retry({ delay: '1s', error: long });
+  assert.deepEqual(await shown('delayed'), [[`${'x'.repeat(4_095)}…`, 'at the bank']]);
   await kv.advance('1s');
   const second = await next(queue);
   assert.deepEqual(await shown('active'), [[undefined, undefined]]);

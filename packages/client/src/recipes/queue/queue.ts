@@ -3,6 +3,8 @@
  * work to the other files of this folder.
  *
  * Start with `README.md` in this folder, which follows a job through those files.
+ *
+ * Longer than 400 lines because it has the reference text of each method.
  */
 import { checkOptions } from '../../base/call-options-check.js';
 import { Deferred } from '../../base/deferred.js';
@@ -47,6 +49,7 @@ import {
   type AddOneOptions,
   type AddOptions,
   checkId,
+  type JobOptions,
   type NewJob,
   settingsOf,
 } from './adding/new-job.js';
@@ -69,14 +72,8 @@ import { Taker } from './taking/taker.js';
 import { Ticker } from './repeating/ticker.js';
 import { tracedMethods } from './traced-methods.js';
 import { WaitingCall } from './helpers/waiting-call.js';
-import {
-  Consumer,
-  type QueueOptions,
-  type Rules,
-  rulesOf,
-  type TakeOptions,
-  type WorkOptions,
-} from './running/worker.js';
+import { type QueueOptions, type Rules, rulesOf, type TakeOptions, type WorkOptions } from './running/work-options.js';
+import { Consumer } from './running/worker.js';
 
 export type { QueueOptions, TakeOptions, WorkOptions };
 
@@ -98,6 +95,8 @@ export class Queue<T = unknown, Result = unknown> {
   readonly #name: string;
   readonly #rules: Rules;
   readonly #parts: Parts;
+  /** The options that were given for this queue, and can be stored with its jobs. */
+  readonly #own: JobOptions;
 
   /** Use {@link Kv.queue}. */
   constructor(deps: RecipeDeps, name: string, options: QueueOptions) {
@@ -106,6 +105,10 @@ export class Queue<T = unknown, Result = unknown> {
     this.#name = checkName(name);
     this.#parts = partsOf(deps, name, rules.timeoutMs);
     this.#rules = rules;
+    this.#own = {
+      attempts: options.attempts,
+      backoff: typeof options.backoff === 'function' ? undefined : options.backoff,
+    };
   }
 
   static {
@@ -149,7 +152,8 @@ export class Queue<T = unknown, Result = unknown> {
   /**
    * Adds a job if the current branch of a transaction commits, and resolves with its id. The transaction's `results`
    * have no entry for it. The queue needs the keyspace of the transaction and, if that is sharded, its tag. Await this
-   * call, or `commit()` rejects. The job gets its place now, and its `delay` begins at the commit. One branch cannot add an
+   * call, or `commit()` rejects. The job gets its place now, or in a group at the commit, and its `delay` begins at the commit.
+   * With an `id` or a `group`, the commit may be sent again, so await it before the next call on its keys. One branch cannot add an
    * id twice, nor a further job to a group whose first one has an `id`.
    * @example
    * const txn = kv.txn().json.set('orders/7', order);
@@ -162,7 +166,7 @@ export class Queue<T = unknown, Result = unknown> {
     const deadline = new Deadline(this.#deps, options);
     const inTurn = (id: string): Promise<void> => this.#after(this.#parts.adder.ids.writesOf(id), deadline);
     const caller = { deadline, closer: this.#deps.view?.closer, inTurn };
-    return this.#parts.txnAdder.add(txn, job, settingsOf(options), caller);
+    return this.#parts.txnAdder.add(txn, job, settingsOf(this.#withOwn(options)), caller);
   }
 
   /**
@@ -177,7 +181,7 @@ export class Queue<T = unknown, Result = unknown> {
    */
   async repeat(name: string, value: T, options: RepeatOptions): Promise<void> {
     checkRepeatName(name);
-    const repeat = newRepeat(encodeJson(value, this.#deps.strictJson), options, wallMs(this.#deps));
+    const repeat = newRepeat(encodeJson(value, this.#deps.strictJson), this.#withOwn(options), wallMs(this.#deps));
     const { signal, timeoutMs } = options;
     await this.#write({ signal, timeoutMs }, (call) => storeRepeat(call, name, repeat));
   }
@@ -222,7 +226,8 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Resolves with what the job returned to a worker with the option `keep`. Waits while the job exists, also during an
-   * outage; only `signal` and `timeoutMs` limit that. Rejects with JOB_FAILED for a dead letter, and with JOB_NOT_FOUND if
+   * outage; only `signal` and `timeoutMs` limit that. Rejects with JOB_FAILED for a dead letter, with JOB_CANCELLED if
+   * the job was cancelled while it ran, with RESULT_DROPPED if it is done without a result, and with JOB_NOT_FOUND if
    * there is neither a job nor a result. Adding an id again deletes its earlier result, except in a transaction that is
    * at its limits.
    *
@@ -387,8 +392,14 @@ export class Queue<T = unknown, Result = unknown> {
 
   #add(jobs: readonly NewJob[], options: Parameters<typeof settingsOf>[0]): Promise<string[]> {
     const deps = this.#deps;
-    const [settings, deadline] = [settingsOf(options), new Deadline(deps, options)];
+    const [settings, deadline] = [settingsOf(this.#withOwn(options)), new Deadline(deps, options)];
     return deps.closer.write(() => this.#parts.adder.add(jobs, settings, deadline, deps.view?.closer));
+  }
+
+  #withOwn<Options extends JobOptions>(options: Options): Options {
+    if ((this.#own.attempts ?? this.#own.backoff) === undefined) return options;
+    const { attempts = this.#own.attempts, backoff = this.#own.backoff } = options ?? {};
+    return { ...options, attempts, backoff };
   }
 
   #newJob(value: T, id: string | undefined): NewJob {

@@ -162,8 +162,8 @@ async function* pagesOf(
   options: ListOptions,
   position: Deferred<ListPosition>,
 ): AsyncGenerator<readonly KeyValue[], undefined> {
-  const { limit, keysOnly, lifetimes } = options;
-  const request = { ...rangeOf(prefix, options), limit, keysOnly, lifetimes };
+  const { limit, keysOnly, lifetimes, reverse } = options;
+  const request = { ...rangeOf(prefix, options), limit, keysOnly, lifetimes, reverse };
   const list = await execute(operations.list, request, limitOf(options));
   list.markFinal?.();
   const { revision, pages } = listingOf(list);

@@ -39,11 +39,19 @@ import { Batcher, chunksOf, Line, type Size } from '../helpers/batches.js';
 import type { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
 import { IdOrder } from './id-order.js';
-import { type NamedJob, planJobs, readIds, REPLACE_OPERATIONS, splitForChains } from './job-ids.js';
+import {
+  type IdState,
+  type NamedJob,
+  planJobs,
+  readFreeId,
+  readIds,
+  REPLACE_OPERATIONS,
+  splitForChains,
+} from './job-ids.js';
 import { type JobKeys, keysOf, nameAt, orderName, orderNameAt, PRIORITY_MS, shortNameAt } from '../formats/job-keys.js';
 import { checkGroupJob, type JobSettings, type NewJob, tooLarge } from './new-job.js';
 import { type End, firstOrderName, ORDER_TTL_MS, readEnd, removeOrderKeys } from './order-keys.js';
-import { endOf, type ProducerDeps, queuePrefix, withPrefix } from '../formats/queue-prefix.js';
+import { endOf, type ProducerDeps, type QueueCall, queuePrefix, withPrefix } from '../formats/queue-prefix.js';
 import { HEAD_OPERATIONS, writeJob } from './write-job.js';
 
 interface PlacedJob extends NewJob, NamedJob {
@@ -121,7 +129,9 @@ export class Adder {
       const end = await withPrefix(this.#deps, this.#name, deadline, (call) =>
         hasGroups ? readGroupEnd(call) : readEnd(call, priority),
       );
-      const fitting = calls.filter((call) => this.#admit(call, end));
+      // A job that may become a head takes more operations, so the jobs of a group share a transaction.
+      const byGroup = hasGroups ? [...Map.groupBy(calls, ({ settings }) => settings.group).values()].flat() : calls;
+      const fitting = byGroup.filter((call) => this.#admit(call, end));
       for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, hasGroups ? HEAD_OPERATIONS : 1))
         await this.#store(end.prefix, chunk, deadline);
     } catch (error) {
@@ -158,7 +168,7 @@ export class Adder {
       const jobs = calls.flatMap((call) => call.rest.map(({ id }) => ({ id, replaces: false })));
       const deadline = AddCall.sharedDeadline(this.#deps, calls);
       const states = await withPrefix(this.#deps, this.#name, deadline, (call) => readIds(call, jobs));
-      return new Set([...states].filter(([, { isUsed }]) => isUsed).map(([id]) => id));
+      return new Set([...states].filter(([, { isUsed, isDead }]) => isUsed && !isDead).map(([id]) => id));
     } catch (error) {
       for (const call of calls) call.fail(error);
       return new Set();
@@ -273,7 +283,7 @@ export class Adder {
    */
   async #write(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline, guess?: Txn): Promise<boolean> {
     const deps = this.#deps;
-    const states = await readIds({ deps, prefix, deadline }, chunk);
+    const states = await readFreeIds({ deps, prefix, deadline }, chunk);
     for (const { id = '', call, replaces } of chunk)
       if (replaces && states.get(id)?.old?.keys.group !== undefined) call.fail(replacesInGroup(id));
     const parts = splitForChains(deps, chunk, states, (job) => sizeOf(job, true));
@@ -317,22 +327,41 @@ export class Adder {
   }
 }
 
+/** Reads the ids, after their dead letters have got other ones. If that fails for a letter, only its calls fail. */
+async function readFreeIds(call: QueueCall<ProducerDeps>, jobs: readonly PlacedJob[]): Promise<Map<string, IdState>> {
+  for (;;) {
+    const open = jobs.filter((job) => !job.call.isOver);
+    const states = await readIds(call, open);
+    const dead = Map.groupBy(
+      open.filter(({ id = '' }) => states.get(id)?.isDead),
+      ({ id = '' }) => id,
+    );
+    const firsts = [...dead].flatMap(([id, [first]]) => (first?.replaces === false ? { ...first, id } : []));
+    if (firsts.length === 0) return states;
+    await Promise.all(firsts.map((job) => readFreeId(call, job.id).catch((error: unknown) => job.call.fail(error))));
+  }
+}
+
 function isFull(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'NO_SPACE' && !error.mayHaveHappened;
 }
 
-/** Priorities are written side by side. So that its calls keep their order, an id has only one priority in each part. */
+/**
+ * Priorities are written side by side, and groups one after the other. So that its calls keep their order, an id has only
+ * one priority or group in each part.
+ */
 function partsInOrder(calls: readonly AddCall[]): (readonly AddCall[])[] {
-  if (calls.every(({ settings }) => settings.priority === calls[0]?.settings.priority)) return [calls];
+  const kindOf = ({ settings }: AddCall): string | number => settings.group ?? settings.priority;
+  if (new Set(calls.map(kindOf)).size === 1) return [calls];
   const parts: AddCall[][] = [[]];
-  const priorities = new Map<string | undefined, number>();
+  const kinds = new Map<string | undefined, string | number>();
   for (const call of calls) {
-    const { priority } = call.settings;
-    if (call.jobs.some(({ id }) => (priorities.get(id) ?? priority) !== priority)) {
+    const kind = kindOf(call);
+    if (call.jobs.some(({ id }) => (kinds.get(id) ?? kind) !== kind)) {
       parts.push([]);
-      priorities.clear();
+      kinds.clear();
     }
-    for (const { id } of call.jobs) if (id !== undefined) priorities.set(id, priority);
+    for (const { id } of call.jobs) if (id !== undefined) kinds.set(id, kind);
     parts.at(-1)?.push(call);
   }
   return parts;

@@ -89,7 +89,7 @@ for (const way of ['add', 'addTo']) {
     return isAdded;
   };
 
-  test(`for ${way}, an id is used exactly while it stands for a job`, async (t) => {
+  test(`for ${way}, an id is used exactly while it stands for an unfinished job`, async (t) => {
     for (const story of ['done', 'done and replaced', 'dropped']) {
       const rig = await withSecondJob(t);
       const { queue, first } = rig;
@@ -97,9 +97,10 @@ for (const way of ['add', 'addTo']) {
       if (story === 'done and replaced') await queue.add('newer', replacing);
       assert.equal(await addsPlain(rig), story === 'done', story);
       await (await next(queue)).bury('no');
-      assert.equal(await addsPlain(rig), false, story);
-      await queue.clear('dead');
       assert.equal(await addsPlain(rig), story !== 'done', story);
+      assert.equal((await queue.deadLetters())[0]?.formerId, story === 'done' ? undefined : 'a/1', story);
+      await queue.clear('dead');
+      assert.deepEqual([await addsPlain(rig), (await queue.get('a/1'))?.value], [false, 'plain'], story);
     }
   });
 

@@ -26,7 +26,7 @@
  */
 import type { KeyValue } from '../../../base/key-value.js';
 import { checkedMs } from '../../../kv/call-options.js';
-import { chainKey, type JobKeys, linkOf, pointerOf, resultOf } from '../formats/job-keys.js';
+import { chainKey, type JobKeys, linkOf, noticeOf, pointerOf, resultOf } from '../formats/job-keys.js';
 import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
 import { findJob, isHeld, type Removal, removeOneJob, type StoredJob, type Which } from '../managing/stored-jobs.js';
@@ -216,15 +216,18 @@ function neededIn(chain: Chain): Member[] {
 /** For callers that ask when the chain is gone. The copy expires with the original. */
 async function copyResult(call: QueueCall<ProducerDeps>, from: Member | undefined, to: Member): Promise<void> {
   const { deps, prefix, deadline } = call;
-  const result = from && (await get(call, resultOf(prefix, from.id)));
-  if (!result?.ttlMs) return;
-  await deps.kv
-    .txn()
-    .if(linkOf(prefix, to.id), 'modRevision', '=', to.link?.modRevision ?? 0)
-    .if(pointerOf(prefix, to.id), 'version', '=', 0)
-    .if(resultOf(prefix, to.id), 'version', '=', 0)
-    .set(resultOf(prefix, to.id), result.value, { ttl: checkedMs(result.ttlMs) })
-    .commit(deadline.step());
+  for (const keyOf of [resultOf, noticeOf]) {
+    const result = from && (await get(call, keyOf(prefix, from.id)));
+    if (!result?.ttlMs) continue;
+    await deps.kv
+      .txn()
+      .if(linkOf(prefix, to.id), 'modRevision', '=', to.link?.modRevision ?? 0)
+      .if(pointerOf(prefix, to.id), 'version', '=', 0)
+      .if(keyOf(prefix, to.id), 'version', '=', 0)
+      .set(keyOf(prefix, to.id), result.value, { ttl: checkedMs(result.ttlMs) })
+      .commit(deadline.step());
+    return;
+  }
 }
 
 function isDropped({ link, pointer }: Member): boolean {

@@ -135,7 +135,9 @@ test('a transaction that addTo fills to a limit commits, also with a guard', asy
   // The bytes of `app/v`, and of the job's keys and values as they were released.
   const room = requestBytesMax - 5 - 217;
   assert.deepEqual([await commit(1, room - 100), await commit(1, room)], [true, false]);
-  await assert.rejects(commit(1, room + 1), { code: 'REQUEST_TOO_LARGE' });
+  // The transaction no longer compares the job's key, which has 51 bytes.
+  await commit(1, room + 51);
+  await assert.rejects(commit(1, room + 52), { code: 'REQUEST_TOO_LARGE' });
 });
 
 test('views that are made for each request share their round trips, and close() ends only its own calls', async (t) => {

@@ -2,7 +2,8 @@
  * Deduplication and `replace` for new jobs that have a custom id.
  *
  * Jobs are stored by their position, so the key `ids/ID`, the *pointer*, is a unique index from the id to the job. If
- * the id is in use, the new job is skipped as a duplicate, or with `replace` takes over the id.
+ * an unfinished job has the id, the new job is skipped as a duplicate, or with `replace` takes over the id. A dead letter
+ * gives up its id first (`dead-letter.ts`).
  *
  * Producers can race with each other and with workers, so this is a compare-and-swap: a producer reads the pointer, and
  * its transaction fails if that has changed since, or if a worker has taken the job to be replaced. A job that is
@@ -20,12 +21,14 @@ import {
   keysOf,
   keysToDelete,
   linkOf,
+  noticeOf,
   pointerOf,
   POSITION_DIGITS,
   resultOf,
 } from '../formats/job-keys.js';
 import type { NewJob } from './new-job.js';
 import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import { renameLetter } from '../managing/dead-letter.js';
 import { findJob, isHeld, type StoredJob } from '../managing/stored-jobs.js';
 
 export interface NamedJob {
@@ -39,8 +42,11 @@ export interface IdState {
   readonly revision: number;
   /** Whether a job or dead letter has this id, or the id stands for one. */
   readonly isUsed: boolean;
-  /** The pointer of that job, if it is in a chain. */
-  readonly currentPointer?: string | undefined;
+  /** The keys of that job. */
+  readonly current?: JobKeys | undefined;
+  readonly isDead?: boolean | undefined;
+  /** The key of the notice that the id's last job has left, if any. */
+  readonly notice?: string | undefined;
   /** Only read for a job that replaces another. These keys may not exist. */
   readonly old?: StoredJob | undefined;
   /** If none is stored, a job that replaces another gets one without members. */
@@ -87,17 +93,31 @@ export async function readIds(
 
 /** The first reads share a request. Only `replace` follows a generated id to its chain. */
 export async function readId(call: QueueCall<ProducerDeps>, id: string, replaces = false): Promise<IdState> {
-  const [own, chain] = await Promise.all([
+  const { deps, prefix, deadline } = call;
+  const [job, chain, notice] = await Promise.all([
     readOwnJob(call, id, replaces),
     (replaces ? findChain : readChain)(call, id),
+    deps.kv.get(noticeOf(prefix, id), deadline.step()),
   ]);
+  const own = { ...job, notice: notice?.keyText() };
   if (chain === undefined) return replaces ? { ...own, chain: { id, modRevision: 0, members: [] } } : own;
-  const currentPointer = currentIn(chain, id)?.job?.keys.pointer;
-  return { ...own, chain, currentPointer, isUsed: own.isUsed || currentPointer !== undefined };
+  const current = currentIn(chain, id)?.job?.keys;
+  if (own.isUsed || current?.pointer === undefined) return { ...own, chain };
+  const isDead = (await deps.kv.get(current.dead, deadline.step())) !== undefined;
+  return { ...own, chain, current, isUsed: true, isDead };
+}
+
+/** Like {@link readId}, after it has given a dead letter with this id another one. */
+export async function readFreeId(call: QueueCall<ProducerDeps>, id: string): Promise<IdState> {
+  for (;;) {
+    const state = await readId(call, id);
+    if (state.isDead !== true || state.current === undefined) return state;
+    await renameLetter(call, state.current, id);
+  }
 }
 
 /**
- * Splits jobs that only fit into one transaction without their chains. Two ids of one chain cannot share one at all. A job
+ * Splits jobs that only fit into one transaction without their chains and notices. Two ids of one chain cannot share one at all. A job
  * that has no room for its chain loses it in `states`; see "The largest jobs" in `README.md`.
  */
 export function splitForChains<Job extends NamedJob & NewJob>(
@@ -107,12 +127,13 @@ export function splitForChains<Job extends NamedJob & NewJob>(
   sizeOf: (job: Job) => Size,
 ): (readonly Job[])[] {
   const chains = [...states.values()].flatMap(({ chain }) => chain?.id ?? []);
-  if (chains.length === 0) return [jobs];
+  if (chains.length === 0 && !states.values().some(({ notice }) => notice)) return [jobs];
   if (new Set(chains).size < chains.length || jobs[0]?.keys.group !== undefined) return jobs.map((job) => [job]);
   const sizeWithChain = (job: Job): Size => {
     const { id = '', keys, json } = job;
-    const size = sizeOf(job);
     const state = states.get(id);
+    const { operations, characters } = sizeOf(job);
+    const size = { operations: operations + Number(state?.notice !== undefined), characters };
     if (state?.chain === undefined) return size;
     const bytes = chainBytes(deps, keys, state.chain);
     if (json.length + bytes > requestBytesMax) states.set(id, { ...state, chain: undefined });
@@ -142,8 +163,9 @@ async function readOwnJob(call: QueueCall<ProducerDeps>, id: string, readsOld: b
   const atRevision = { revision: found.revision, ...deadline.step() };
   const [job, dead, mark, tries] = await deps.kv.getMany(wanted, atRevision);
   const isUsed = (job ?? dead ?? (keys.parked && (await deps.kv.get(keys.parked, atRevision)))) !== undefined;
-  if (!readsOld || !isUsed) return { revision, isUsed };
-  return { revision, isUsed, old: { keys, triesRevision: tries?.modRevision ?? 0, isHeld: isHeld(mark, tries) } };
+  const state = { revision, isUsed, current: isUsed ? keys : undefined, isDead: dead !== undefined };
+  if (!readsOld || !isUsed) return state;
+  return { ...state, old: { keys, triesRevision: tries?.modRevision ?? 0, isHeld: isHeld(mark, tries) } };
 }
 
 /** Adds the comparisons to the transaction, and the deletion of the jobs that are replaced. */
@@ -173,6 +195,7 @@ export function planJobs<Job extends NamedJob>(
     const owner = owners.get(id);
     if (owner === undefined) continue;
     const { chain, old } = state;
+    if (state.notice !== undefined) txn.delete(state.notice);
     const planning = { txn, prefix, replaced: plan.replaced };
     if (chain !== undefined) txn.if(chainKey(prefix, chain.id), 'modRevision', '=', chain.modRevision);
     if (owner.replaces && chain !== undefined && (old?.isHeld === true || newestIn(chain) !== undefined)) {

@@ -14,9 +14,9 @@ import { type OwnOptions, PRIORITY_MAX } from '../formats/job-keys.js';
 export interface JobOptions {
   /** From 0 (default) to 9. A job runs only while none with a higher priority is waiting. */
   readonly priority?: number | undefined;
-  /** How many attempts this job gets. Default: the option of the worker's queue. */
+  /** How many attempts this job gets. Default: the option of this queue, or else of the worker's. */
   readonly attempts?: number | undefined;
-  /** The delay after each failed attempt of this job. Default: the option of the worker's queue. */
+  /** The delay after each failed attempt of this job. Default: the option of this queue, or else of the worker's. */
   readonly backoff?: Duration | undefined;
 }
 
@@ -24,7 +24,10 @@ export interface JobOptions {
 export interface AddOptions extends JobOptions, CallOptions {
   /** How long to wait before the job becomes available to workers. Zero or less means now. */
   readonly delay?: Duration | undefined;
-  /** The job's id, up to 512 bytes. Nothing is added while this id stands for a job or dead letter. */
+  /**
+   * The job's id, up to 512 bytes. Nothing is added while this id stands for an unfinished job.
+   * A dead letter gets a generated id, and keeps this one as its `formerId`.
+   */
   readonly id?: string | undefined;
   /**
    * Such as a tenant, up to 256 bytes. Jobs of one group run one at a time, in the order of adding, and groups take turns.

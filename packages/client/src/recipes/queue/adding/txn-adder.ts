@@ -4,18 +4,27 @@
  *
  * A job's position needs a read (`adder.ts`), and a client runs only a few lists at once. So callers share the *next*
  * read. One that has begun could miss a job whose `add` was acknowledged since.
+ *
+ * Any time can pass between `addTo` and the commit, so guards check what was read. If one fails, the commit reads again:
+ *
+ * - A group runs in the order of the commits, so no parked job of the group may lie behind the new one. A commit that
+ *   loses twice puts its job ahead of the clock, by as long as it has tried. So a distant producer gets past near ones.
+ * - A job that is dead by now is no duplicate, so the id's job must not have changed. Only the first try checks that, or
+ *   a busy id could hold up the commit for ever.
  */
 import type { Closer } from '../../../base/closer.js';
 import { invalidArgument } from '../../../base/errors.js';
-import { type Txn, TxnBuilder } from '../../../kv/txn.js';
+import type { CallOptions } from '../../../kv/call-options.js';
+import { type Part, type Txn, TxnBuilder } from '../../../kv/txn.js';
+import { wallMs } from '../../recipe.js';
 import { Batcher } from '../helpers/batches.js';
-import type { Deadline } from '../helpers/deadline.js';
+import { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
-import { readId } from './job-ids.js';
-import { CHANCE_STEP, keysOf, nameAt } from '../formats/job-keys.js';
+import { readFreeId, readId } from './job-ids.js';
+import { CHANCE_STEP, type JobKeys, keysOf, nameAt, parkedPrefix, timeIn } from '../formats/job-keys.js';
 import { checkGroupJob, type JobSettings, type NewJob } from './new-job.js';
 import { type End, ORDER_TTL_MS, readEnd } from './order-keys.js';
-import { type ProducerDeps, withPrefix } from '../formats/queue-prefix.js';
+import { type ProducerDeps, type QueueCall, withPrefix } from '../formats/queue-prefix.js';
 import { WaitingCall } from '../helpers/waiting-call.js';
 import { writeJob } from './write-job.js';
 
@@ -24,6 +33,17 @@ interface Caller {
   readonly closer?: Closer | undefined;
   /** Waits for the earlier calls with the job's id. */
   readonly inTurn?: (id: string) => Promise<void>;
+}
+
+/** A job in a transaction. */
+interface Pending extends NewJob {
+  readonly settings: JobSettings;
+  readonly isFirst: boolean;
+  /** Of the last try. The job keeps its id, and without a group also its place. */
+  readonly known?: JobKeys;
+  /** How often the commit has read again, and since when. */
+  readonly renewals: number;
+  readonly sinceMs?: number;
 }
 
 /** For each branch of a transaction: its groups by queue and name, and whether their first job has an id. */
@@ -36,6 +56,8 @@ export class TxnAdder {
   readonly #reads = new Map<string, Batcher<WaitingCall<End>>>();
   /** Of the last job. Jobs may have the same time and revision, and keep their order by this. */
   #chance: number | undefined = undefined;
+  /** The latest time that a job has got to go ahead. Those that follow keep their order behind it. */
+  #aheadMs = 0;
 
   constructor(deps: ProducerDeps, name: string) {
     this.#deps = deps;
@@ -44,32 +66,68 @@ export class TxnAdder {
 
   /** Resolves with the id. */
   async add(txn: Txn, job: NewJob, settings: JobSettings, caller: Caller): Promise<string> {
-    const deps = this.#deps;
-    const { group, delayMs = 0 } = settings;
+    const { group } = settings;
     if (!(txn instanceof TxnBuilder))
       throw invalidArgument('txn', 'the first argument of addTo() must be from kv.txn()');
     if (group !== undefined) checkGroupJob(job);
-    const fill = txn.reserve(deps.keyspace);
+    const fill = txn.reserve(this.#deps.keyspace);
     const isFirst = group !== undefined && this.#isFirstOfGroup(txn, group, job);
+    const part = await this.#partOf({ ...job, settings, isFirst, renewals: 0 }, caller);
+    fill(part);
+    return part.id;
+  }
+
+  async #partOf(job: Pending, caller: Caller): Promise<Part & { readonly id: string }> {
+    const deps = this.#deps;
+    const { id, json, settings, isFirst, known, renewals } = job;
+    const { group, delayMs = 0 } = settings;
+    const aheadMs = group === undefined || renewals < 2 ? 0 : await this.#timeAhead(job, group, caller);
     const chance = ((this.#chance ?? deps.random.next()) + CHANCE_STEP) % 1;
     this.#chance = chance;
     const end = await this.#end(settings, caller);
     const call = { deps, prefix: end.prefix, deadline: caller.deadline };
-    if (job.id !== undefined) await caller.inTurn?.(job.id);
-    const state = job.id === undefined ? undefined : await readId(call, job.id);
-    const keys = keysOf(end.prefix, nameAt({ ...end, timeMs: end.timeMs + delayMs, chance, index: 0 }, job.id, group));
+    if (id !== undefined) await caller.inTurn?.(id);
+    const state = id === undefined ? undefined : await (renewals === 0 ? readId : readFreeId)(call, id);
+    const position = { ...end, timeMs: Math.max(end.timeMs + delayMs, aheadMs), chance, index: 0 };
+    const name = known !== undefined && group === undefined ? known.name : nameAt(position, known?.id ?? id, group);
+    const keys = keysOf(end.prefix, name);
+    const [nested, guard] = [deps.kv.txn() as TxnBuilder, deps.kv.txn() as TxnBuilder];
     // A second commit of the transaction must not write over a job that is running.
-    const nested = deps.kv.txn().if(keys.job, 'version', '=', 0);
+    if (keys.pointer === undefined) nested.if(keys.job, 'version', '=', 0);
     // Also true if the job that has this id now ends before the commit.
-    if (keys.pointer !== undefined)
-      nested.if(keys.pointer, 'modRevision', '<', (state?.isUsed === false ? state.revision : 0) + 1);
-    if (state?.currentPointer !== undefined) nested.if(state.currentPointer, 'version', '=', 0);
-    const order = writeJob(call, nested, { keys, json: job.json, isFirst }, settings);
+    else nested.if(keys.pointer, 'modRevision', '<', (state?.isUsed === false ? state.revision : 0) + 1);
+    const successor = state?.current?.pointer;
+    if (successor !== undefined && successor !== keys.pointer) nested.if(successor, 'version', '=', 0);
+    const order = writeJob(call, nested, { keys, json, isFirst, isAhead: aheadMs > end.timeMs }, settings);
     if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
-    const stale = [state && keys.result, state?.chain && keys.link].flatMap((key) => key ?? []);
+    const stale = [state && keys.result, state?.chain && keys.link, state?.notice].flatMap((key) => key ?? []);
     for (const key of stale) nested.delete(key);
-    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id), stale.length);
-    return keys.id;
+    if (group !== undefined && isFirst)
+      guard.ifAll([`${keys.parked}\0`, `${parkedPrefix(end.prefix, group)}~`], 'version', '=', 0);
+    if (state !== undefined && renewals === 0) {
+      guard.if(keys.pointer ?? '', 'modRevision', '<', state.revision + 1);
+      if (state.current !== undefined) guard.if(state.current.dead, 'version', '=', 0);
+    }
+    const renew = (options: CallOptions): Promise<Part> => {
+      const next = { ...job, known: keys, renewals: renewals + 1, sinceMs: job.sinceMs ?? deps.clock.nowMs() };
+      return this.#partOf(next, { deadline: new Deadline(deps, options), closer: caller.closer });
+    };
+    const onFailure = (): void => settings.onDuplicate?.(keys.id);
+    return { id: keys.id, nested, optional: stale.length, onFailure, guard, renew: keys.pointer ? renew : undefined };
+  }
+
+  /** The group's last job can be later than all that `order` keys tell, as after an import. */
+  async #timeAhead({ sinceMs = 0 }: Pending, group: string, { deadline }: Caller): Promise<number> {
+    const lastTimeMs = async ({ deps: { kv }, prefix }: QueueCall<ProducerDeps>): Promise<number> => {
+      const folder = parkedPrefix(prefix, group);
+      const [last] = await kv
+        .list({ prefix: folder, reverse: true, limit: 1, keysOnly: true, ...deadline.step() })
+        .toArray();
+      return timeIn(last?.keyText().slice(folder.length) ?? '') ?? 0;
+    };
+    const lastMs = await withPrefix(this.#deps, this.#name, deadline, lastTimeMs);
+    const triedMs = Math.ceil(this.#deps.clock.nowMs() - sinceMs);
+    return (this.#aheadMs = Math.max(this.#aheadMs, lastMs + 1, wallMs(this.#deps) + triedMs));
   }
 
   #end({ priority, group }: JobSettings, { deadline, closer }: Caller): Promise<End> {

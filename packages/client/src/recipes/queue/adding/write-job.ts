@@ -11,16 +11,18 @@ interface Written {
   readonly json: Uint8Array | string;
   /** Of its group in this branch. Comparisons do not see the branch's writes, so only that job can become the head. */
   readonly isFirst: boolean;
+  /** Its time is later than the one that other producers have read, so it needs an `order` key even if it is parked. */
+  readonly isAhead?: boolean;
 }
 
 /** Of a job that can become the head of its group, beyond those of one that is parked. */
-export const HEAD_OPERATIONS = 5;
+export const HEAD_OPERATIONS = 4;
 
 /** Returns the `order` key that the transaction must also write, if any. */
 export function writeJob(
   { deps, prefix }: Omit<QueueCall<ProducerDeps>, 'deadline'>,
   txn: Txn,
-  { keys, json, isFirst }: Written,
+  { keys, json, isFirst, isAhead = false }: Written,
   { delayMs, own }: Partial<JobSettings> = {},
 ): string | undefined {
   const { group, parked = '', order = '' } = keys;
@@ -31,11 +33,13 @@ export function writeJob(
     txn.set(keys.job, json);
     return delayMs === undefined ? keys.order : undefined;
   }
-  if (!isFirst) return void txn.set(parked, json);
+  if (!isFirst) {
+    txn.set(parked, json);
+    return isAhead ? order : undefined;
+  }
   const key = groupKey(prefix, group);
-  const nest = (nested: Txn): void => (txn as TxnBuilder).reserve(deps.keyspace)(nested as TxnBuilder, () => undefined);
   const asHead = deps.kv.txn().if(key, 'version', '=', 0).set(keys.job, json).set(key, keys.name);
-  nest(asHead.set(order, '', { ttl: ORDER_TTL_MS }));
-  nest(deps.kv.txn().if(key, 'version', '>', 0).set(parked, json));
-  return undefined;
+  if (!isAhead) asHead.set(order, '', { ttl: ORDER_TTL_MS });
+  (txn as TxnBuilder).reserve(deps.keyspace)({ nested: asHead.else().set(parked, json) as TxnBuilder });
+  return isAhead ? order : undefined;
 }

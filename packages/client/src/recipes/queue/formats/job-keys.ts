@@ -26,7 +26,7 @@ export interface JobKeys {
   readonly parked: string | undefined;
   /**
    * Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. In a
-   * backoff, it can hold `{ error, time }` as JSON.
+   * backoff, it can hold `{ error, time, stack }` as JSON.
    */
   readonly mark: string;
   /** Written by each worker that takes the job, so its version is the number of takes. */
@@ -149,6 +149,7 @@ export function keysOf(prefix: string, stored: string): JobKeys {
   const name = stored.startsWith('~') ? stored.replace(parkedName, `$2${SEPARATOR}$1`) : stored;
   const [, time, rest, index = ALONE, escapedId, escapedGroup] = ownName.exec(name) ?? [];
   const group = escapedGroup && unescapeName(escapedGroup);
+  const isMoved = group !== undefined && Number.parseInt(index, 36) >= MOVED_INDEX;
   if (time !== undefined && time !== last.time) last = { time, orderName: orderName(Number.parseInt(time, 36)) };
   return {
     name,
@@ -163,7 +164,9 @@ export function keysOf(prefix: string, stored: string): JobKeys {
     dead: queueKey(prefix, 'dead', name),
     oversized: queueKey(prefix, 'oversized', name),
     // The time counts down, so that the latest one is the first key.
-    order: time && queueKey(prefix, 'order', `${last.orderName}${rest}${group ? `${index}:` : ''}`),
+    order: isMoved
+      ? undefined
+      : time && queueKey(prefix, 'order', `${last.orderName}${rest}${group ? `${index}:` : ''}`),
     batch: index === ALONE || group ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
     progress: queueKey(prefix, 'progress', name),

@@ -121,7 +121,7 @@ export async function repairGroups(call: QueueCall<ProducerDeps>, jobs: JobKeys[
 
 /** Empty unless the job is the head of a stuck group. Otherwise it has the keys that the job has left behind. */
 async function readStuck({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, keys: JobKeys) {
-  const { group, name, id, order = '' } = keys;
+  const { group, name, id, order = [] } = keys;
   if (group === undefined || (await kv.get(groupKey(prefix, group), deadline.step()))?.text() !== name) return [];
   const idKey = pointerOf(prefix, id);
   const wanted = [keys.job, idKey, keys.dead, keys.mark, keys.tries];
@@ -130,5 +130,5 @@ async function readStuck({ deps: { kv }, prefix, deadline }: QueueCall<ProducerD
   // In data of an older release, the head may be a dead letter. Or a new job may have the id.
   const ofId = dead === undefined && pointer?.text() === name ? [idKey, keys.options] : [];
   const ofTakes = (mark ?? tries) === undefined ? [] : [keys.mark, keys.tries, keys.uncounted];
-  return [{ keys, idKey, idRevision: pointer?.modRevision ?? 0, leftovers: [order, ...ofId, ...ofTakes] }];
+  return [{ keys, idKey, idRevision: pointer?.modRevision ?? 0, leftovers: [order, ofId, ofTakes].flat() }];
 }

@@ -46,12 +46,14 @@ export interface Advance {
   readonly group: string;
   /** The modRevision of the group's key. 0 if that is missing, as during an import. */
   readonly revision: number;
-  /** The first parked job, and its keys as the head. */
-  readonly next: { readonly row: KeyValue; readonly keys: JobKeys } | undefined;
+  /** The first parked job, its keys as the head, and the `order` key that it may have. */
+  readonly next: { readonly row: KeyValue; readonly keys: JobKeys; readonly order: string | undefined } | undefined;
   readonly size: Size;
 }
 
-/** A position behind the waiting jobs and the parked ones. Those have no `order` keys, so one key keeps their latest time. */
+const LISTS_MAX = 6;
+
+/** A position behind the waiting jobs and the parked ones. Most of those have no `order` keys, so one key keeps their latest time. */
 export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> {
   const { deps, prefix, deadline } = call;
   // Below this level, a full node does not let workers advance a group.
@@ -66,29 +68,47 @@ export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> 
 
 /** One for each job. Undefined if its group has another head. */
 export async function readAdvances(call: QueueCall<ProducerDeps>, heads: JobKeys[]): Promise<(Advance | undefined)[]> {
-  const { deps, prefix, deadline } = call;
-  const advances: (Advance | undefined)[] = [];
-  while (advances.length < heads.length) {
-    const some = heads.slice(advances.length, advances.length + txnOperationsMax / 2);
-    const txn: Txn = deps.kv.txn();
-    for (const { group = '' } of some) txn.get(groupKey(prefix, group));
-    for (const { group = '' } of some) txn.list({ prefix: parkedPrefix(prefix, group), limit: 1 });
-    const [{ results }, end] = await Promise.all([txn.commit(deadline.step()).catch(noJobChanged), readEnd(call, 0)]);
-    for (const [index, { name, group = '', job }] of some.entries()) {
-      const named = results[index] as KeyValue | undefined;
-      const { rows, more } = results[some.length + index] as TxnRows;
-      const [row] = rows;
-      // The answer is full, so the next transaction reads the rest. It has room for one job at least.
-      if (row === undefined && more && index > 0) break;
-      const position = { ...end, timeMs: Math.max(end.timeMs, timeIn(name) ?? 0), index };
-      const parked = row && keysOf(prefix, row.keyText().slice(queueKey(prefix, 'parked').length));
-      const next = row && parked && { row, keys: keysOf(prefix, headNameAt(position, { ...parked, group })) };
-      const size = { operations: 4, characters: 8 * (next?.keys.job ?? job).length + (row?.value.length ?? 0) };
-      const isHead = named === undefined || named.text() === name;
-      advances.push(isHead ? { prefix, group, revision: named?.modRevision ?? 0, next, size } : undefined);
+  if (heads.length === 0) return [];
+  const { prefix } = call;
+  const groups = heads.map(({ group = '' }) => group);
+  const [states, end] = await Promise.all([readGroups(call, groups), readEnd(call, 0)]);
+  return heads.map(({ name, group = '', job }, index) => {
+    const [named, row] = states[index] ?? [];
+    if (named !== undefined && named.text() !== name) return undefined;
+    const position = { ...end, timeMs: Math.max(end.timeMs, timeIn(name) ?? 0), index };
+    const parked = row && keysOf(prefix, row.keyText().slice(queueKey(prefix, 'parked').length));
+    const keys = parked && keysOf(prefix, headNameAt(position, { ...parked, group }));
+    const next = row && parked && keys && { row, keys, order: parked.order };
+    const size = { operations: 5, characters: 9 * (keys?.job ?? job).length + (row?.value.length ?? 0) };
+    return { prefix, group, revision: named?.modRevision ?? 0, next, size };
+  });
+}
+
+/**
+ * The key and the first parked job of each group. A transaction reads many groups in one request, but goes through the log.
+ * So a few groups are listed instead. The reads need no common revision, because the advance compares them.
+ */
+async function readGroups({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, groups: readonly string[]) {
+  const states: [named: KeyValue | undefined, first: KeyValue | undefined][] = [];
+  const firstOf = (group: string) => ({ prefix: parkedPrefix(prefix, group), limit: 1 });
+  while (groups.length - states.length > LISTS_MAX) {
+    const some = groups.slice(states.length, states.length + txnOperationsMax / 2);
+    const txn: Txn = kv.txn();
+    for (const group of some) txn.get(groupKey(prefix, group));
+    for (const group of some) txn.list(firstOf(group));
+    const { results } = await txn.commit(deadline.step()).catch(noJobChanged);
+    for (const [at, { rows, more }] of (results.slice(some.length) as TxnRows[]).entries()) {
+      // The answer is full, so the rest is read again. It has room for one job at least.
+      if (rows.length === 0 && more && at > 0) break;
+      states.push([results[at] as KeyValue | undefined, rows[0]]);
     }
   }
-  return advances;
+  const rest = groups.slice(states.length).map(async (group): Promise<(typeof states)[number]> => {
+    const listing = kv.list({ ...firstOf(group), ...deadline.step() }).toArray();
+    const [named, [first]] = await Promise.all([kv.get(groupKey(prefix, group), deadline.step()), listing]);
+    return [named, first];
+  });
+  return [...states, ...(await Promise.all(rest))];
 }
 
 /** Makes the transaction fail if the group has changed since it was read. */
@@ -96,8 +116,9 @@ export function writeAdvance(txn: Txn, { prefix, group, revision, next }: Advanc
   const [key, parked] = [groupKey(prefix, group), parkedPrefix(prefix, group)];
   txn.if(key, 'modRevision', '=', revision);
   if (next === undefined) return void (txn as TxnBuilder).ifAll([parked, `${parked}~`], 'version', '=', 0).delete(key);
-  const { row, keys } = next;
+  const { row, keys, order } = next;
   txn.if(row.key, 'modRevision', '=', row.modRevision).delete(row.key);
+  if (order !== undefined) txn.delete(order);
   txn.set(keys.job, row.value).set(key, keys.name).set(pointerOf(prefix, keys.id), keys.name);
 }
 

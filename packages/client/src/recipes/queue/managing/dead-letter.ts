@@ -3,6 +3,9 @@
  * lists them, returns them to the queue and deletes them. `job.ts` writes them.
  *
  * A letter returns to its old place. In a group, it is added again at the end instead, under a new name.
+ *
+ * A letter keeps its id until a new job is added with that id. It then gets a generated one, because whoever deletes or
+ * finishes a job also deletes the pointer of its id.
  */
 import { keyAfter } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -17,7 +20,7 @@ import { chunksOf, type Size } from '../helpers/batches.js';
 import { findCurrentJob } from '../adding/chains.js';
 import { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
-import { type JobKeys, keysOf, nameAt, nameIn } from '../formats/job-keys.js';
+import { addedTimeIn, type JobKeys, keysOf, nameAt, nameIn } from '../formats/job-keys.js';
 import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
 import { checkPosition } from './stored-jobs.js';
@@ -36,6 +39,8 @@ export interface DeleteDeadLettersOptions extends CallOptions {
 }
 
 const deleteNames: ReadonlySet<string> = new Set(['olderThan', 'signal', 'timeoutMs']);
+/** The keys that a dead letter can have beside `dead`. */
+const movedKinds = ['options', 'job', 'mark', 'oversized'] as const;
 /** How many letters a call for all of them has in memory. */
 const PAGE_LETTERS = 126;
 
@@ -108,6 +113,32 @@ export async function retryLetter(call: QueueCall<ProducerDeps>, id: string, pos
   const row = keys && (await deps.kv.get(keys.dead, deadline.step()));
   const [letter] = row === undefined ? [] : lettersIn([row], prefix);
   return letter !== undefined && retry(call, letter);
+}
+
+/** Gives a dead letter a generated id, and keeps its time. Does nothing if the letter has changed meanwhile. */
+export async function renameLetter(call: QueueCall<ProducerDeps>, old: JobKeys, formerId: string): Promise<void> {
+  const { deps, prefix, deadline } = call;
+  const stored = [old.dead, ...movedKinds.map((kind) => old[kind])];
+  const [dead, ...others] = await deps.kv.getMany(stored, deadline.step());
+  if (dead === undefined) return;
+  const place = {
+    timeMs: addedTimeIn(old.name) ?? 0,
+    revision: dead.modRevision,
+    chance: deps.random.next(),
+    index: 0,
+  };
+  const keys = keysOf(prefix, nameAt(place, undefined, old.group));
+  const txn = deps.kv.txn().if(old.dead, 'modRevision', '=', dead.modRevision).delete(old.dead);
+  txn.set(keys.dead, `${dead.text().trimEnd().slice(0, -1)},"formerId":${JSON.stringify(formerId)}}`);
+  for (const [at, kind] of movedKinds.entries())
+    if (others[at]) txn.delete(old[kind]).set(keys[kind], others[at].value);
+  if (old.pointer !== undefined) txn.delete(old.pointer);
+  if (keys.pointer !== undefined) txn.set(keys.pointer, keys.name);
+  await txn.commit(deadline.step()).catch((error: unknown) => {
+    if (!(error instanceof ClientError) || error.code !== 'REQUEST_TOO_LARGE') throw error;
+    const message = `the dead letter ${JSON.stringify(formerId)} is too large to get another id; retry or remove it, and add the job again`;
+    throw new ClientError(error.code, message, { field: 'id' }, error);
+  });
 }
 
 /** False if the letter is gone. */

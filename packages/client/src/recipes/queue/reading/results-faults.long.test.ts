@@ -144,9 +144,11 @@ for (const [part, fill] of Object.entries(fillers)) {
     await fill(rig);
     const waits = [queue.result(id), follow(id), queue.runNow(id)].map(outcome);
     work();
-    assert.deepEqual(await soon(waits), ['JOB_NOT_FOUND', [], true]);
+    assert.deepEqual(await soon(waits), ['RESULT_DROPPED', [], true]);
     assert.deepEqual(await soon(clearStates.map((state) => other.clear(state))), [3, 4, 1]);
     assert.deepEqual(errors, ['NO_SPACE progress', 'NO_SPACE result']);
+    // The notice is in the workers' reserve only for a moment.
+    await rig.pass(6_000);
     assert.deepEqual(await soon([kv.count({ prefix: 'queues/' }), outcome(queue.add(1))]), [0, 'NO_SPACE']);
   });
 }

@@ -90,13 +90,22 @@ test('a time limit, a signal and close() end the wait, and leave the job', async
   assert.deepEqual([ended, (await queue.get(id))?.state], [['TIMEOUT', 'CANCELLED', 'CANCELLED'], 'waiting']);
 });
 
-test('a result that is too large or no JSON is reported, and its job is done', async (t) => {
+test('a result that is too large or no JSON is reported, and its callers learn that the job is done', async (t) => {
   const { node, queue, start, errors, runs, keys } = await setUp(t);
   const values = [text(RESULT_BYTES_MAX + 1), Symbol('no JSON'), never];
-  await queue.addMany(numbers(3));
-  start(({ value }) => values[value], { keep: KEEP });
+  const ids = await queue.addMany(numbers(4));
+  const messages = () =>
+    Promise.all(ids.map((id) => queue.result(id).catch(({ code, message }) => `${code} ${message}`)));
+  const early = messages();
+  start((job) => (job.value === 3 ? job.done() : values[job.value]), { keep: KEEP });
   await node.advance('1m');
-  assert.deepEqual([runs, await keys()], [['0#1', '1#1', '2#1'], []]);
+  const reasons = [...errors, 'the job is done, but its result was not stored: its handler has called job.done()'];
+  const expected = ids.map(
+    (id, at) => `RESULT_DROPPED job ${id} needs no second run: ${reasons[at]?.replace('ClientError: ', '')}`,
+  );
+  assert.deepEqual([await early, await messages()], [expected, expected]);
+  await node.advance(KEEP);
+  assert.deepEqual([runs, await keys()], [['0#1', '1#1', '2#1', '3#1'], []]);
   assert.deepEqual(
     errors.map((error) => error.replace('ClientError: the job is done, but its result was not stored: ', '')),
     [
@@ -123,9 +132,10 @@ test('results and progress fill a quota, but never exceed it', async (t) => {
   );
   await node.advance('10s');
   const stored = await kv.count({ prefix: 'queues/{q}/results/' });
+  const notices = await kv.count({ prefix: 'queues/{q}/uncounted/%N' });
   const dropped = (part: string) => errors.filter(({ code, field }) => code === 'NO_SPACE' && field === part).length;
   assert.deepEqual(
-    [stored, await kv.count(), dropped('result'), dropped('progress'), errors.length],
+    [stored, (await kv.count()) - notices, dropped('result'), dropped('progress'), errors.length],
     [6, 6, 14, 1, 15],
   );
 });
@@ -141,7 +151,7 @@ test('in a full keyspace, a result gets the room of its job, and no more', async
   await node.keyspace('full').txn().if(mark, 'version', '=', 0).set(mark, text(5_000)).commit();
   void queue.work(({ id }) => text(id === ids[0] ? 140 : 90), { keep: KEEP, onError: () => undefined });
   const results = await Promise.all(ids.map((id) => outcome(queue.result(id))));
-  assert.deepEqual(results, ['JOB_NOT_FOUND', text(90), 'JOB_NOT_FOUND']);
+  assert.deepEqual(results, ['RESULT_DROPPED', text(90), 'RESULT_DROPPED']);
 });
 
 test('a tight loop of progress costs few writes, and others read and follow the latest value', async (t) => {

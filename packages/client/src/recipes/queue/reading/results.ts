@@ -18,7 +18,7 @@ import { type CallOptions, checkCallOptions } from '../../../kv/call-options.js'
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../../recipe.js';
 import { successorOfDropped } from '../adding/chains.js';
 import { Deadline } from '../helpers/deadline.js';
-import { type JobKeys, keysOf, pointerOf, resultOf } from '../formats/job-keys.js';
+import { type JobKeys, keysOf, noticeOf, pointerOf, resultOf } from '../formats/job-keys.js';
 import { revisionOf } from './job-lists.js';
 import { checkId } from '../adding/new-job.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from '../formats/queue-prefix.js';
@@ -32,7 +32,7 @@ export interface WaiterDeps extends ProducerDeps {
 }
 
 /** The keys of an id at one revision. */
-interface Look extends Record<'dead' | 'result' | 'progress', KeyValue | undefined> {
+interface Look extends Record<'dead' | 'result' | 'notice' | 'progress', KeyValue | undefined> {
   /** Not its value, which thousands of callers would keep in memory while they wait. */
   readonly job: { readonly key: string; readonly bytes: number } | undefined;
   readonly revision: number;
@@ -58,11 +58,12 @@ export function waiterDeps(deps: RecipeDeps): RecipeDeps & WaiterDeps {
 
 /** Resolves with the result as JSON, which is empty if the job returned undefined. */
 export async function waitForResult(deps: WaiterDeps, name: string, id: string, deadline: Deadline): Promise<string> {
-  for await (const { job, dead, result } of looksAt(deps, name, id, deadline, false)) {
+  for await (const { job, dead, result, notice } of looksAt(deps, name, id, deadline, false)) {
     if (dead !== undefined) throw failed(id, dead);
     if (job === undefined && result !== undefined) return result.text();
+    if (notice !== undefined) throw endedWithout(id, notice);
   }
-  const message = `there is no job or result with the id ${JSON.stringify(id)}. Workers store results only with the option keep. If they have it, the result was dropped or has expired, or the job was removed or never added`;
+  const message = `there is no job or result with the id ${JSON.stringify(id)}. Workers store results only with the option keep. If they have it, the result has expired, or the job was removed or never added`;
   throw new ClientError('JOB_NOT_FOUND', message, { field: 'id' });
 }
 
@@ -137,7 +138,7 @@ async function* looksAt(
         last,
         withProgress,
       );
-      const isGone = (look.job ?? look.dead ?? look.result) === undefined;
+      const isGone = (look.job ?? look.dead ?? look.result ?? look.notice) === undefined;
       const successor = isGone ? await successorOfDropped(call, followed, look.revision) : undefined;
       if (history !== deps.history()) continue;
       if (successor !== undefined) {
@@ -194,8 +195,10 @@ async function lookAt(
     get(withProgress ? keys?.progress : undefined),
   ]);
   // The last job with this id may have left its result: beside a job that fills a request, or in old stored data.
-  const isOld = result !== undefined && result.modRevision <= (last?.revision ?? 0);
-  return { revision, keys, job, dead, progress, result: isOld ? undefined : result };
+  const ifNew = (row: KeyValue | undefined) => (row && row.modRevision > (last?.revision ?? 0) ? row : undefined);
+  const isGone = (job ?? dead ?? ifNew(result)) === undefined;
+  const notice = isGone && !withProgress ? await get(noticeOf(prefix, id)) : undefined;
+  return { revision, keys, job, dead, progress, result: ifNew(result), notice: ifNew(notice) };
 }
 
 /** Any small key that exists tells it. Unlike lists, the reads of many callers share requests. */
@@ -244,6 +247,12 @@ function failed(id: string, dead: KeyValue): ClientError {
   const { error = 'its dead letter has no reason', stack } = letterOf(dead.text()) ?? {};
   const cause = Object.assign(new Error(error), { stack: stack ?? `Error: ${error}` });
   return new ClientError('JOB_FAILED', `job ${id} failed: ${error}`, {}, cause);
+}
+
+function endedWithout(id: string, notice: KeyValue): ClientError {
+  const { code, message }: Partial<Record<string, unknown>> = Object(jsonOrText(notice.text()));
+  if (code === 'JOB_CANCELLED') return new ClientError(code, `job ${id} was cancelled while it ran`);
+  return new ClientError('RESULT_DROPPED', `job ${id} needs no second run: ${String(message)}`);
 }
 
 function notEnded(id: string): ClientError {

@@ -29,7 +29,8 @@ for (const [jobs, concurrency, attempts, bad] of [
       );
       await node.advance('5s');
     }
-    assert.deepEqual([await dead(), done.size, await keys()], [bad, jobs - bad.length, bad.map(() => 'dead')]);
+    const left = ['dead', 'options'].flatMap((kind) => bad.map(() => kind));
+    assert.deepEqual([await dead(), done.size, await keys()], [bad, jobs - bad.length, left]);
     assert.deepEqual(
       runs.filter((run) => run.startsWith(`${bad[0]}#`)),
       numbers(attempts).map((at) => `${bad[0]}#${at + 1}`),

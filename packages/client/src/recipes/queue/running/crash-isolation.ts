@@ -129,14 +129,14 @@ export class CrashIsolation {
     for (let recorded: Promise<unknown> | undefined; recorded !== this.#recorded;) {
       recorded = this.#recorded;
       await Promise.all([recorded, this.#taker.answered()]);
-      if (isStopping() || !(await this.#taker.claimer.record(hold, 'begun'))) return false;
+      if (isStopping() || !(await this.#taker.attempts.record(hold, 'begun'))) return false;
     }
     return true;
   }
 
   #record(hold: Hold, outcome: 'not begun' | 'spared', isUrgent: boolean): Promise<boolean> {
     this.#unrecorded += Number(isUrgent);
-    const recording = this.#taker.claimer.record(hold, outcome).finally(() => (this.#unrecorded -= Number(isUrgent)));
+    const recording = this.#taker.attempts.record(hold, outcome).finally(() => (this.#unrecorded -= Number(isUrgent)));
     this.#recorded = Promise.allSettled([this.#recorded, recording]).then(() => undefined);
     return recording;
   }

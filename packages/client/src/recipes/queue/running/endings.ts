@@ -10,7 +10,10 @@
  * the batch is sent again job by job, and only that job gets CONDITION_FAILED.
  *
  * The end of a group's first job also advances the group (`groups.ts`). That needs a read first, which is batched, too.
+ *
+ * If a job was cancelled, its outcome is ignored: the ending only deletes what is left of it, and advances its group.
  */
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { isContentRefused, isTransient, mayHaveHappened } from '../../../base/error-kinds.js';
 import { ClientError } from '../../../base/errors.js';
 import { checkedMs } from '../../../kv/call-options.js';
@@ -26,19 +29,17 @@ import { type JobKeys, keysToDelete } from '../formats/job-keys.js';
 import { removeOrderKeys } from '../adding/order-keys.js';
 import type { QueueCall } from '../formats/queue-prefix.js';
 
-export interface TakerState {
-  /** It may be about to use the lease, even if its last caller has left. */
-  isRunning(): boolean;
-  hasWaiters(): boolean;
-  isClaiming(): boolean;
-}
-
 interface Ending {
   readonly hold: Hold;
   readonly change: Change;
   advance?: Advance | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** A job whose group is to be read. */
+interface Head extends Pick<Ending, 'hold' | 'reject'> {
+  readonly resolve: (advance: Advance | undefined) => void;
 }
 
 /**
@@ -65,25 +66,30 @@ const BATCHES_MAX = 2;
 const HOPS_MAX = 40;
 
 export class Endings {
+  /** How the worker is about to take more jobs, if any of its callers waits for one. Endings can join a claim. */
+  nextTake: 'claim' | 'other' | undefined = undefined;
   readonly #deps: RecipeDeps;
-  readonly #taker: TakerState;
   readonly #endedMembers = new Batcher(tidyAfter);
-  readonly #heads = new Batcher<Ending>((endings) => this.#readAdvances(endings), BATCHES_MAX);
+  readonly #heads = new Batcher<Head>((heads) => this.#readAdvances(heads), BATCHES_MAX);
   #waiting: Ending[] = [];
   #batches = 0;
 
-  constructor(deps: RecipeDeps, taker: TakerState) {
+  constructor(deps: RecipeDeps) {
     this.#deps = deps;
-    this.#taker = taker;
   }
 
   /** Rejects with CONDITION_FAILED if another worker has taken the job. */
   send(hold: Hold, change: Change): Promise<void> {
     return new Promise((resolve, reject) => {
-      const ending = { hold, change, resolve, reject };
-      if (leavesGroup(ending)) this.#heads.push(ending);
-      else this.#push(ending);
+      const ending = { hold, change, advance: undefined, resolve, reject };
+      if (!leavesGroup(ending)) this.#push(ending);
+      else if (hold.advance !== undefined) this.#push({ ...ending, advance: hold.advance.read });
+      else this.readAdvance(hold).then((advance) => this.#push({ ...ending, advance }), reject);
     });
+  }
+
+  readAdvance(hold: Hold): Promise<Advance | undefined> {
+    return new Promise((resolve, reject) => this.#heads.push({ hold, resolve, reject }));
   }
 
   /**
@@ -115,14 +121,14 @@ export class Endings {
   }
 
   /** Never rejects. The queue can only have had another prefix in an earlier history, whose jobs cannot be ended. */
-  async #readAdvances(endings: readonly Ending[]): Promise<void> {
-    const { hold } = endings.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
+  async #readAdvances(heads: readonly Head[]): Promise<void> {
+    const { hold } = heads.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
     try {
-      const heads = endings.map((each) => each.hold.keys);
-      const advances = hold && (await readAdvances(callFor(this.#deps, hold), heads));
-      for (const [at, ending] of endings.entries()) this.#push({ ...ending, advance: advances?.[at] });
+      const jobs = heads.map((each) => each.hold.keys);
+      const advances = hold && (await readAdvances(callFor(this.#deps, hold), jobs));
+      for (const [at, { resolve }] of heads.entries()) resolve(advances?.[at]);
     } catch (error) {
-      for (const { reject } of endings) reject(error);
+      for (const { reject } of heads) reject(error);
     }
   }
 
@@ -132,7 +138,7 @@ export class Endings {
     while (this.#waiting.length > 0) {
       let hops = 0;
       do await Promise.resolve();
-      while (++hops < HOPS_MAX && this.#waiting.length > 0 && this.#taker.isClaiming() && this.#taker.hasWaiters());
+      while (++hops < HOPS_MAX && this.#waiting.length > 0 && this.nextTake === 'claim');
       const batches = batchesOf(this.#waiting.splice(0));
       await Promise.all(batches.map(({ endings, state }) => this.#endTogether(endings, state)));
     }
@@ -146,11 +152,9 @@ export class Endings {
       do {
         if (await this.#commitAlone(endings, state)) return;
         if (single !== undefined && (await this.#commitAlone(endings, 'untouched'))) return;
-      } while (
-        single !== undefined &&
-        (await (leavesGroup(single) ? this.#hasNewAdvance(single) : this.#hasNewFate(single)))
-      );
-      for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
+      } while (single !== undefined && (await this.#hasNews(single)));
+      if (single?.hold.cancelled !== undefined) single.resolve();
+      else single?.reject(takenError(single.hold));
     } catch (error) {
       if (single?.hold.fate?.link !== undefined && isContentRefused(error)) {
         single.hold.fate = { ...single.hold.fate, link: undefined };
@@ -161,9 +165,17 @@ export class Endings {
     if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending], 'marked')));
   }
 
+  /** Reads why the ending has failed. True if another try can succeed. */
+  async #hasNews(ending: Ending): Promise<boolean> {
+    const { hold } = ending;
+    const isCancelled = hold.checkMark(await this.#deps.kv.get(hold.keys.mark));
+    const isNew = await (leavesGroup(ending) ? this.#hasNewAdvance(ending) : this.#hasNewFate(ending));
+    return isNew || isCancelled;
+  }
+
   /** Whether the ending may have failed because its job was replaced, or its successor removed. */
   async #hasNewFate({ hold, change }: Ending): Promise<boolean> {
-    if (change.isSuccess === true) return false;
+    if (change.isSuccess === true || hold.cancelled !== undefined) return false;
     const before = hold.fate ?? usualFate(hold.keys);
     hold.fate = await readFate(callFor(this.#deps, hold), hold.keys);
     return JSON.stringify(hold.fate.compares) !== JSON.stringify(before.compares);
@@ -204,7 +216,7 @@ export class Endings {
     for (const ending of endings) {
       const { keys, revision, fate } = ending.hold;
       const change = changeOf(ending);
-      if (change.isSuccess !== true) {
+      if (change.isSuccess !== true && ending.hold.cancelled === undefined) {
         for (const [key, target, known] of (fate ?? usualFate(keys)).compares) txn.if(key, target, '=', known);
       }
       if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
@@ -227,7 +239,7 @@ export class Endings {
       : [];
     const tidying = members.map(({ hold }) => this.#tidy(hold, answer.revision));
     // A worker that goes on need not wait for this. Any other program may be about to end.
-    if (!this.#taker.hasWaiters()) for (const task of [cleanUp, ...tidying]) await task;
+    if (this.nextTake === undefined) for (const task of [cleanUp, ...tidying]) await task;
     if (answer.succeeded) for (const { resolve } of endings) resolve();
     return answer;
   }
@@ -238,21 +250,27 @@ export function callFor(deps: RecipeDeps, { claim }: Hold): QueueCall {
 }
 
 /** Each successor has a pointer, so the many jobs without an id are spared this operation. */
-function deletesLink({ hold, change }: Ending): boolean {
-  return change.isSuccess === true && hold.keys.pointer !== undefined && hold.keys.group === undefined;
+function deletesLink({ hold: { keys, cancelled }, change }: Ending): boolean {
+  return change.isSuccess === true && keys.pointer !== undefined && (keys.group ?? cancelled) === undefined;
 }
 
-function leavesGroup({ hold, change }: Ending): boolean {
-  return hold.keys.group !== undefined && change.deletesJob === true;
+function leavesGroup(ending: Ending): boolean {
+  const change = changeOf(ending);
+  return ending.hold.keys.group !== undefined && change.deletesJob === true;
 }
 
 function dropsJob({ hold, change }: Ending): boolean {
-  return change.isSuccess !== true && hold.fate?.dropsJob === true;
+  return change.isSuccess !== true && hold.fate?.dropsJob === true && hold.cancelled === undefined;
 }
 
 function changeOf(ending: Ending): Change {
+  const { keys, fate, claim, cancelled } = ending.hold;
+  if (cancelled !== undefined) {
+    // The keys that are named by the id may be those of a new job.
+    const own = [claim.key, keys.progress, queueKey(claim.shared.prefix, 'look', keys.name)];
+    return { deletes: own.filter((key) => ending.change.deletes.includes(key)), deletesJob: true };
+  }
   if (!dropsJob(ending)) return ending.change;
-  const { keys, fate } = ending.hold;
   const deletes = new Set([...ending.change.deletes, ...keysToDelete(keys, ['waiting', 'id'])]);
   for (const key of [keys.job, keys.mark, keys.tries, keys.order]) deletes.delete(key);
   const sets = fate?.link === undefined ? [] : [{ key: keys.link, value: fate.link }];
@@ -269,9 +287,9 @@ function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobK
   else txn.deleteAll([key, key]);
 }
 
-/** Whether it only deletes, and so cannot keep a claim from finding room. */
-function isDone({ hold, change: { deletesJob, sets, result } }: Ending): boolean {
-  return deletesJob === true && sets === undefined && result === undefined && hold.keys.group === undefined;
+/** Whether it only deletes, or moves the next job of its group, and so cannot keep a claim from finding room. */
+function isDone({ change: { deletesJob, sets, result } }: Ending): boolean {
+  return deletesJob === true && sets === undefined && result === undefined;
 }
 
 function batchesOf(endings: readonly Ending[]): Batch[] {

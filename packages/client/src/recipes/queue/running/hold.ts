@@ -14,6 +14,7 @@ import type { Lease } from '../../../kv/leases.js';
 import type { History } from '../../../servers/history.js';
 import type { Fate } from '../adding/chains.js';
 import type { JobKeys, OwnOptions, Tries } from '../formats/job-keys.js';
+import type { Advance } from '../groups/groups.js';
 import type { Progress } from './progress.js';
 
 /** The writes that end an attempt. */
@@ -24,10 +25,14 @@ export interface Change {
   readonly deletesJob?: boolean;
   /** The job is done. Any other end drops a job that has a successor; see `chains.ts`. */
   readonly isSuccess?: boolean;
-  /** Dropped if there is no room without the workers' reserve. */
-  readonly result?:
-    | { readonly json: Uint8Array; readonly ttl: number; readonly onDrop: (error: unknown) => void }
-    | undefined;
+  readonly result?: KeptResult | undefined;
+}
+
+interface KeptResult {
+  readonly json: Uint8Array;
+  readonly ttl: number;
+  /** Returns the change without the result, for which there is no room without the workers' reserve. */
+  readonly drop: (change: Change, cause: unknown) => Promise<Change>;
 }
 
 interface Write {
@@ -42,8 +47,9 @@ export interface SharedLease {
   readonly lease: Lease;
   /** Of the queue's keys. The lease has their slot. */
   readonly prefix: string;
-  /** Jobs that are held, and takes that are not settled. */
-  jobs: number;
+  /** The takes that are not settled. */
+  takes: number;
+  readonly holds: Set<Hold>;
 }
 
 /** One transaction that takes jobs. */
@@ -76,8 +82,8 @@ export class Hold {
   readonly crashes: number;
   /** Whether one further crash was not counted; see `crash-isolation.ts`. */
   readonly wasSpared: boolean;
-  /** The modRevision of the job's `mark` and `tries`. */
-  readonly revision: number;
+  /** The modRevision of the job's `mark` and `tries`. A cancel changes it. */
+  revision: number;
   readonly claim: Claim;
   /** Its position in the claim. Undefined if there were other keys between the claim's jobs. */
   readonly index: number | undefined;
@@ -89,6 +95,8 @@ export class Hold {
   stop: AbortSignal | undefined = undefined;
   /** Set when the attempt has exceeded its time limit. */
   overdue: ClientError | undefined = undefined;
+  /** Set when the worker has learned that the job was cancelled. */
+  cancelled: ClientError | undefined = undefined;
   /** Whether the job's end is being reported, or has been. */
   isEnding = false;
   /** Whether a report has succeeded or failed. */
@@ -97,6 +105,8 @@ export class Hold {
   isFreed = false;
   /** Read when the job is taken again, or when its ending finds that it is in a chain. */
   fate: Fate | undefined = undefined;
+  /** For a job in a group: what follows it, if that was read just before its ending. */
+  advance: { readonly read: Advance | undefined } | undefined = undefined;
   /** From the first call of `job.progress` on. */
   progress: Progress | undefined = undefined;
   readonly #aborts: AbortListeners;
@@ -130,7 +140,7 @@ export class Hold {
     const controller = new AbortController();
     this.#controller = controller;
     const { signal } = this.claim.shared.lease;
-    if (this.isOver || this.overdue !== undefined) this.#abort();
+    if (this.isOver || (this.overdue ?? this.cancelled) !== undefined) this.#abort();
     else this.#stopListening = this.#aborts.listen(signal, () => controller.abort(signal.reason));
     return controller.signal;
   }
@@ -161,13 +171,23 @@ export class Hold {
     this.#abort();
   }
 
+  /** True if the job's mark shows a cancel that was not known. Only a cancel writes a mark again with its token. */
+  checkMark(mark: KeyValue | undefined): boolean {
+    if (mark === undefined || mark.modRevision <= this.revision || mark.text() !== this.claim.token) return false;
+    this.revision = mark.modRevision;
+    this.cancelled = new ClientError('JOB_CANCELLED', `job ${this.keys.id} was cancelled`);
+    this.#abort();
+    return true;
+  }
+
   close(): void {
     this.isOver = true;
+    this.claim.shared.holds.delete(this);
     this.#abort();
   }
 
   #abort(): void {
     this.#stopListening?.();
-    this.#controller?.abort(this.overdue ?? new ClientError('CANCELLED', 'the job has ended'));
+    this.#controller?.abort(this.overdue ?? this.cancelled ?? new ClientError('CANCELLED', 'the job has ended'));
   }
 }

@@ -14,7 +14,7 @@ import { type CallOptions, checkCallOptions, durationMs } from '../../../kv/call
 import { type RecipeDeps, wallMs } from '../../recipe.js';
 import { Deadline } from '../helpers/deadline.js';
 import type { Change, Hold } from './hold.js';
-import type { Claimer } from '../taking/claimer.js';
+import type { Attempts } from './attempts.js';
 import { dropped, jsonBytes } from '../formats/job-json.js';
 import { Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
@@ -30,15 +30,15 @@ export interface RetryOptions extends CallOptions {
 
 export interface JobParts<T> {
   readonly deps: RecipeDeps;
-  readonly claimer: Claimer;
+  readonly attempts: Attempts;
   readonly hold: Hold;
   readonly value: T;
   /** False if the stored value is not JSON. `value` is then its text. */
   readonly isJson: boolean;
   /** For a job without its own. */
   readonly attemptsMax: number;
-  /** Whether its worker stores results. */
-  readonly keeps: boolean;
+  /** How long its worker stores results, if it does. */
+  readonly keepMs: number | undefined;
   readonly report: (error: unknown, job: Job) => void;
 }
 
@@ -49,6 +49,10 @@ const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
 /** The letter of a job in a group always has the value, so that the group can go on. A character takes up to six bytes. */
 const GROUP_REASON_CHARS_MAX = 100_000;
 export const RESULT_BYTES_MAX = 1024 * 1024;
+/** A notice without room takes it from the workers' reserve. Callers that wait read it at the revision of the ending. */
+const SHORT_NOTICE_MS = 5_000;
+const NOTICE_CHARS_MAX = 300;
+const DONE_BY_HAND = 'the job is done, but its result was not stored: its handler has called job.done()';
 
 /** A job that this program is working on. */
 export class Job<T = unknown> {
@@ -81,7 +85,7 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Aborts when this worker no longer holds the job, or at its `timeLimit`. If the cluster is unreachable for too long,
+   * Aborts when this worker no longer holds the job, at its `timeLimit`, or with JOB_CANCELLED if it was cancelled. If the cluster is unreachable for too long,
    * it aborts before another worker can take the job.
    */
   get signal(): AbortSignal {
@@ -112,11 +116,13 @@ export class Job<T = unknown> {
   /**
    * Deletes the finished job, without a result. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. In an
    * outage, this and the other ways to end a job are repeated as long as the worker holds it; `signal` and `timeoutMs`
-   * only end the caller's wait.
+   * only end the caller's wait. For a cancelled job, they all just let its group go on.
    */
   async done(options: CallOptions = {}): Promise<void> {
     checkCallOptions(options);
-    await this.#end(finishing(this.#parts), options);
+    const [parts, change] = [this.#parts, finishing(this.#parts)];
+    const { keepMs } = parts;
+    await this.#end(keepMs === undefined ? change : () => withoutResult(parts, change, keepMs, DONE_BY_HAND), options);
   }
 
   /**
@@ -153,8 +159,8 @@ export class Job<T = unknown> {
     await this.#end(() => burying(this.#parts, reason, stackOf(error)), options);
   }
 
-  #end(change: Parameters<Claimer['end']>[1], options: CallOptions): Promise<void> {
-    const { deps, claimer, hold } = this.#parts;
+  #end(change: Parameters<Attempts['end']>[1], options: CallOptions): Promise<void> {
+    const { deps, attempts, hold } = this.#parts;
     if (hold.overdue !== undefined) {
       throw new ClientError('CONDITION_FAILED', `this attempt has already failed: ${hold.overdue.message}`);
     }
@@ -162,34 +168,46 @@ export class Job<T = unknown> {
     if (deadline.signal?.aborted === true) throw deadline.error(false);
     const call = new WaitingCall<void>(deps, deadline);
     call.isWriting = true;
-    return call.follow(deps.closer.finish(() => claimer.end(hold, change)));
+    return call.follow(deps.closer.finish(() => attempts.end(hold, change)));
   }
 }
 
-export function finishing({ hold, keeps }: JobParts<unknown>, result?: Change['result']): Change {
-  const { keys, own, hasRecord } = hold;
+export function finishing({ hold: { keys, own, hasRecord } }: JobParts<unknown>): Change {
   const deletes = [keys.pointer, own === null ? undefined : keys.options, hasRecord ? keys.uncounted : undefined];
-  // The last job with this id may have left its result: beside a job that fills a request, or in old stored data.
-  if (keeps && result === undefined) deletes.push(keys.result);
-  return { deletes, deletesJob: true, isSuccess: true, result };
+  return { deletes, deletesJob: true, isSuccess: true };
 }
 
-/** Undefined if it is too large or no JSON. @param tell gets the error if it is not stored, or only in part */
-export function resultToKeep(
-  { strictJson }: RecipeDeps,
+/** For a worker that keeps results. @param tell gets the error if the result is not stored, or only in part */
+export function keeping(
+  parts: JobParts<unknown>,
   value: unknown,
   ttl: number,
   tell: (error: ClientError) => void,
-): Change['result'] {
-  const onDrop = (cause: unknown): void => tell(dropped('result', cause));
+): Change | (() => Promise<Change>) {
+  const drop = (change: Change, cause: unknown): Promise<Change> => {
+    const error = dropped('result', cause);
+    tell(error);
+    return withoutResult(parts, change, ttl, error.message);
+  };
   const onLoss = (loss: ClientError): void => tell(dropped('result', loss, true));
   try {
+    const { strictJson } = parts.deps;
     const json = value === undefined ? new Uint8Array(0) : jsonBytes(value, strictJson, RESULT_BYTES_MAX, onLoss);
-    return { json, ttl, onDrop };
+    return { ...finishing(parts), result: { json, ttl, drop } };
   } catch (error) {
-    onDrop(error);
-    return undefined;
+    return () => drop(finishing(parts), error);
   }
+}
+
+/** Leaves a notice, so that a caller does not take the job for one that never ran. Without room, it lasts a short time. */
+async function withoutResult(parts: JobParts<unknown>, change: Change, ttl: number, why: string): Promise<Change> {
+  const { keys } = parts.hold;
+  const value = JSON.stringify({ code: 'RESULT_DROPPED', message: why.slice(0, NOTICE_CHARS_MAX) });
+  const room = await takeRoom(parts, value, 'detail');
+  const notice = { key: keys.notice, value, ttl: room === undefined ? Math.min(ttl, SHORT_NOTICE_MS) : ttl };
+  // The last job with this id may have left its result: beside a job that fills a request, or in old stored data.
+  const deletes = [...change.deletes, keys.result, room];
+  return { ...change, result: undefined, sets: [{ ...notice, isOptional: true }], deletes };
 }
 
 /** @param delayOf gets the job's own backoff */
@@ -198,12 +216,13 @@ export async function failing(
   error: unknown,
   delayOf: (backoffMs?: number) => number,
 ): Promise<Change> {
-  const { claimer, hold, attemptsMax } = parts;
-  const own = await claimer.ownOptions(hold);
+  const { attempts, hold, attemptsMax } = parts;
+  const own = await attempts.ownOptions(hold);
   const delayMs = delayOf(own.backoff);
   if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error), stackOf(error));
-  const note = delayMs === 0 || error === NO_REASON ? '' : `{${failureFields(parts, reasonOf(error))}}`;
-  const room = note === '' ? undefined : await takeRoom(parts, note, 'detail');
+  const hasNote = delayMs > 0 && error !== NO_REASON;
+  const note = hasNote ? `{${failureFields(parts, reasonOf(error), stackOf(error))}}` : '';
+  const room = hasNote ? await takeRoom(parts, note, 'detail') : undefined;
   const { sets, deletes } = freeing(hold, delayMs, room === undefined ? '' : note);
   // Without the record, the job has the same attempts, but this one counts as a crash.
   return { sets: [...sets, { ...hold.record('failed'), isOptional: true }], deletes: [...deletes, room] };

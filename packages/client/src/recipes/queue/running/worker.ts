@@ -9,82 +9,22 @@ import { checkOptions } from '../../../base/call-options-check.js';
 import { ClientError, invalidArgument, isDenial } from '../../../base/errors.js';
 import { checkTimeout } from '../../../base/integer-options.js';
 import type { Duration } from '../../../base/quantity.js';
-import { checkedMs, durationMs } from '../../../kv/call-options.js';
+import { durationMs } from '../../../kv/call-options.js';
 import { checkCount, isCacheRefusal, pause, type RecipeDeps } from '../../recipe.js';
 import { Line } from '../helpers/batches.js';
 import { refusingCallbacks } from './callback-handler.js';
 import type { Hold } from './hold.js';
-import { failing, finishing, Job, type JobParts, resultToKeep } from './job.js';
+import { failing, finishing, Job, type JobParts, keeping } from './job.js';
 import { isDropped } from '../formats/job-json.js';
 import { Leftovers } from '../managing/leftovers.js';
-import type { WorkRate } from '../taking/rate.js';
 import { reasonOf } from './reason.js';
 import type { Taker, Wish } from '../taking/taker.js';
 import { jobsOfTestNodes } from './test-jobs.js';
+import { doubling, type Rules, type TakeOptions, type WorkOptions } from './work-options.js';
 import { CrashIsolation } from './crash-isolation.js';
-
-/** Options of `queue`. They are not stored: each worker applies its own. */
-export interface QueueOptions {
-  /** How long after a worker dies its job becomes available to other workers. At least 100 ms; default 30 s. */
-  readonly timeout?: Duration | undefined;
-  /** How many attempts a job gets before it becomes a dead letter. Default 5. */
-  readonly attempts?: number | undefined;
-  /**
-   * How long `work` delays a job after a failed attempt, or a function that returns this time. Attempts count from 1.
-   * Default: 1 s, then twice as long each time, up to 5 minutes.
-   */
-  readonly backoff?: Duration | ((attempt: number, error: unknown) => Duration) | undefined;
-}
-
-/** The checked {@link QueueOptions}. */
-export interface Rules {
-  readonly timeoutMs: number;
-  readonly attempts: number;
-  readonly backoff: (attempt: number, error: unknown) => Duration;
-}
 
 /** Runs beside the jobs of a worker, until the signal aborts. After an error, it is started again. */
 export type Chore = (signal: AbortSignal) => Promise<void>;
-
-/** Options of a queue's `take`. */
-export interface TakeOptions {
-  /** How long to wait for a job before resolving with undefined. 0: don't wait. Default: no limit. */
-  readonly wait?: Duration | undefined;
-  /** Rejects with TIMEOUT if there is no result this long after `wait`, or after the call if there is no `wait`. */
-  readonly timeoutMs?: Duration | undefined;
-  /** Cancels the wait. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** Options of a queue's `work`. */
-export interface WorkOptions {
-  /** How many jobs to run at the same time. Default 1. */
-  readonly concurrency?: number | undefined;
-  /**
-   * An attempt that takes longer fails: `job.signal` aborts, and the worker takes another job. The function itself
-   * cannot be stopped. Default: no limit.
-   */
-  readonly timeLimit?: Duration | undefined;
-  /**
-   * Limits the attempts of all workers of this queue that have a rate with the same `per`. Jobs beyond it stay in the
-   * queue, and keep their attempts. Jobs that fail or are postponed count, too. After a crash, an outage or a race of many
-   * workers, the current window can allow fewer.
-   */
-  readonly rate?: WorkRate | undefined;
-  /** How long to store what `run` returns, as JSON of up to 1 MiB, for the queue's `result`. Default: not at all. */
-  readonly keep?: Duration | undefined;
-  /**
-   * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then rejects
-   * with the signal's reason, or with an AbortError, keeps its attempts. While no node answers, stopping can take a few
-   * times the client's `timeoutMs`; a job whose end was not reported runs again.
-   */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * Called when a job fails, becomes a dead letter after a crash, or can't be taken. Also called, with the `field`
-   * `result` or `progress`, if that was not stored whole. Default: `console.warn`, which also gets this function's errors.
-   */
-  readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
-}
 
 /** What the concurrent loops of one `work()` call share. */
 interface Worker<T> {
@@ -114,27 +54,13 @@ interface Taken<T> {
   result?: unknown;
 }
 
-const queueNames: ReadonlySet<string> = new Set(['timeout', 'attempts', 'backoff']);
 const takeNames: ReadonlySet<string> = new Set(['wait', 'signal', 'timeoutMs']);
 const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'rate', 'keep', 'signal', 'onError']);
-/** The default delay after a failed attempt: it doubles each time, up to the maximum. */
 const RETRY_MS = 1_000;
-const RETRY_MS_MAX = 300_000;
 const DENIED_RETRY_MS = 60_000;
 const SWEEP_EVERY_MS = 60_000;
 /** How many causes of an error are looked at. This bound also ends cycles. */
 const CAUSES_MAX = 8;
-
-export function rulesOf(options: QueueOptions): Rules {
-  checkOptions(options, queueNames);
-  const { timeout, attempts, backoff = doubling } = options;
-  const backoffMs = typeof backoff === 'function' ? 0 : durationMs('backoff', backoff, 0);
-  return {
-    timeoutMs: durationMs('timeout', timeout ?? '30s', 100),
-    attempts: checkCount('attempts', attempts ?? 5),
-    backoff: typeof backoff === 'function' ? backoff : () => checkedMs(backoffMs),
-  };
-}
 
 export class Consumer<T> {
   readonly #deps: RecipeDeps;
@@ -215,9 +141,9 @@ export class Consumer<T> {
   /** Takes the first job that can run. Those before it become dead letters, or are dropped. */
   async #take(wish: Wish, timeoutMs?: Duration, worker?: Worker<T>): Promise<Taken<T> | undefined> {
     const deps = this.#deps;
-    const { claimer } = this.#taker;
+    const { attempts } = this.#taker;
     const attemptsMax = this.#rules.attempts;
-    const [report, keeps] = [worker?.report ?? warn, worker?.keepMs !== undefined];
+    const [report, keepMs] = [worker?.report ?? warn, worker?.keepMs];
     for (;;) {
       const hold = await this.#taker.take(wish);
       if (hold === undefined) return undefined;
@@ -225,14 +151,23 @@ export class Consumer<T> {
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
       if (hold.fate?.dropsJob === true) {
         // Giving it back drops it, unless its successor has been removed since.
-        const outdated = new Job({ deps, claimer, hold, attemptsMax, keeps, report, value: undefined, isJson: false });
+        const outdated = new Job({
+          deps,
+          attempts,
+          hold,
+          attemptsMax,
+          keepMs,
+          report,
+          value: undefined,
+          isJson: false,
+        });
         await outdated.postpone(0, call).finally(() => this.#taker.stoppedWorking(hold));
         continue;
       }
       let dying: Job;
       let error: unknown;
       try {
-        const parts = { deps, claimer, hold, attemptsMax, keeps, report, value: hold.row.json<T>(), isJson: true };
+        const parts = { deps, attempts, hold, attemptsMax, keepMs, report, value: hold.row.json<T>(), isJson: true };
         if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job: new Job(parts), hold, parts };
         dying = new Job(parts, hold.attempt - 1);
         error = new ClientError(
@@ -240,7 +175,7 @@ export class Consumer<T> {
           `attempt ${dying.attempt} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
         );
       } catch (notJson) {
-        dying = new Job({ deps, claimer, hold, attemptsMax, keeps, report, value: hold.row.text(), isJson: false });
+        dying = new Job({ deps, attempts, hold, attemptsMax, keepMs, report, value: hold.row.text(), isJson: false });
         error = notJson;
       }
       // The stack would be that of this function.
@@ -264,8 +199,10 @@ export class Consumer<T> {
         // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
         await worker.starts.after(deleting);
         const mayStart = isolation === undefined || isolation.enter(hold) || (await isolation.wait(hold));
-        const isOver = hold.isLost || this.#deps.closer.isClosing;
-        if (mayStart && !isOver && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
+        const isOver = hold.isLost || hold.cancelled !== undefined || this.#deps.closer.isClosing;
+        const isDone = mayStart && !isOver && (await this.#runJob(worker, taken));
+        if (isDone && hold.keys.group !== undefined) await this.#readAdvance(hold);
+        if (isDone) deleting = this.#finish(worker, taken);
         else await this.#leave(worker, hold);
       } catch (error) {
         if (taken !== undefined) await this.#leave(worker, taken.hold);
@@ -287,12 +224,12 @@ export class Consumer<T> {
       const result = await (timeLimitMs === undefined
         ? run(job)
         : this.#within(timeLimitMs, hold, async () => run(job)));
-      if (parts.keeps) taken.result = result;
+      if (parts.keepMs !== undefined) taken.result = result;
     } catch (error) {
-      if (isShutdown(error, hold.stop)) return false;
+      if (hold.cancelled !== undefined || isShutdown(error, hold.stop)) return false;
       report(error, job);
       const change = () => failing(parts, error, (backoffMs) => backoffMs ?? this.#delayAfter(job, error, report));
-      if (!hold.isEnding) await this.#deps.closer.finish(() => parts.claimer.end(hold, change));
+      if (!hold.isEnding) await this.#deps.closer.finish(() => parts.attempts.end(hold, change));
       return false;
     } finally {
       running?.delete(hold);
@@ -314,24 +251,30 @@ export class Consumer<T> {
     });
   }
 
+  /** Comes before the next take, so that the ending can join it. After an error, the ending reads again. */
+  async #readAdvance(hold: Hold): Promise<void> {
+    const reading = this.#deps.closer.finish(() => this.#taker.attempts.endings.readAdvance(hold));
+    hold.advance = await reading.then((read) => ({ read })).catch(() => undefined);
+  }
+
   /** Never rejects. */
   async #finish(worker: Worker<T>, { job, hold, parts, result }: Taken<T>): Promise<void> {
     const { keepMs } = worker;
     let drop: ClientError | undefined;
     try {
-      const kept =
-        keepMs === undefined ? undefined : resultToKeep(this.#deps, result, keepMs, (error) => (drop = error));
-      await this.#deps.closer.finish(() => this.#taker.claimer.end(hold, finishing(parts, kept)));
-      if (drop !== undefined) worker.report(drop, job);
+      const change =
+        keepMs === undefined ? finishing(parts) : keeping(parts, result, keepMs, (error) => (drop = error));
+      await this.#deps.closer.finish(() => this.#taker.attempts.end(hold, change));
+      if (drop !== undefined && hold.cancelled === undefined) worker.report(drop, job);
     } catch (error) {
       if (!isCancelled(error)) worker.report(error, job);
     }
     void this.#leave(worker, hold);
   }
 
-  /** A job without a result has not begun, or was stopped with its worker. Never rejects. */
+  /** A job without a result has not begun, was cancelled, or was stopped with its worker. Never rejects. */
   async #leave({ isolation }: Worker<T>, hold: Hold): Promise<void> {
-    if (!hold.isEnding && !hold.isOver) await this.#taker.claimer.putBack(hold);
+    if (!hold.isEnding && !hold.isOver) await this.#taker.attempts.putBack(hold);
     isolation?.leave(hold);
     this.#taker.stoppedWorking(hold);
   }
@@ -385,10 +328,6 @@ function isShutdown(thrown: unknown, stop: AbortSignal | undefined): boolean {
 /** The signal was aborted, or the client closed. */
 function isCancelled(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'CANCELLED';
-}
-
-function doubling(attempt: number): number {
-  return Math.min(RETRY_MS * 2 ** (attempt - 1), RETRY_MS_MAX);
 }
 
 function warn(error: unknown, job: Job<unknown> | undefined): void {

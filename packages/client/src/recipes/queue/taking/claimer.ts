@@ -1,41 +1,31 @@
 /**
- * Locks jobs for a worker and releases them, many in one transaction.
+ * Locks jobs for a worker, many in one transaction.
  *
  * A job must run on one worker at a time, and become available again if that worker dies. So the worker takes a lock
  * with a lease, like a job lock in BullMQ or an ephemeral key in etcd. The lock is the key `marks/NAME`, the job's
  * *mark*. It is only written where there is none, so two workers never hold the same job while both can reach the
- * servers. All marks of a worker share one lease, so one keep-alive renews them all, and all expire if the worker dies.
+ * servers.
  *
- * `claim` lets the server choose the jobs, and `take` locks those that the client has chosen. `end` reports how an
- * attempt went, and retries in an outage. If the answer to a claim is lost, its jobs are unlocked again.
- *
- * Longer than 400 lines because taking jobs, ending them and recovering from lost answers share the lease and its count
- * of jobs.
+ * `claim` lets the server choose the jobs, and `take` locks those that the client has chosen. If the answer is lost, the
+ * jobs are unlocked again.
  */
-import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
-import { isTransient, mayHaveHappened } from '../../../base/error-kinds.js';
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { mayHaveHappened } from '../../../base/error-kinds.js';
 import { ClientError } from '../../../base/errors.js';
 import type { KeyValue } from '../../../base/key-value.js';
-import { checkedMs } from '../../../kv/call-options.js';
 import type { ClaimRange, ClaimResult } from '../../../kv/claims.js';
 import type { IncrementResult, SetResult } from '../../../kv/key-calls.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../../kv/txn.js';
-import { pause, type RecipeDeps, wallMs } from '../../recipe.js';
+import { type RecipeDeps, wallMs } from '../../recipe.js';
 import { tokenOf } from '../formats/claim-token.js';
 import { chunksOf } from '../helpers/batches.js';
 import { readFate } from '../adding/chains.js';
-import { callFor, Endings, RUN_JOBS_MIN, spanOf, type TakerState } from '../running/endings.js';
+import type { Attempts } from '../running/attempts.js';
+import { callFor, RUN_JOBS_MIN, spanOf } from '../running/endings.js';
+import type { JobLeases } from '../running/job-leases.js';
 import type { QueueHead } from './free-jobs.js';
-import { type Change, type Claim, Hold, type SharedLease } from '../running/hold.js';
-import {
-  type JobKeys,
-  keysOf,
-  type OwnOptions,
-  ownOptionsOf,
-  pauseKey,
-  type Tries,
-  triesOf,
-} from '../formats/job-keys.js';
+import { type Claim, Hold, type SharedLease } from '../running/hold.js';
+import { type JobKeys, keysOf, ownOptionsOf, pauseKey, type Tries, triesOf } from '../formats/job-keys.js';
 import { endOf } from '../formats/queue-prefix.js';
 import type { Blocked, RateCounter } from './rate.js';
 
@@ -72,45 +62,24 @@ interface Taken {
 const HEAD_ROWS = 24;
 /** After a transaction has lost jobs to another worker, this many takes don't overlap, and compare each mark. */
 const CONTENDED_CLAIMS = 16;
-/** The delay before a call is repeated that ends jobs, or gives them back. */
-const REPEAT_MS = 1_000;
-/** With these errors, the servers no longer know their answer to a transaction. */
-const unanswered: ReadonlySet<string> = new Set(['COMPACTED', 'SESSION_EXPIRED']);
 const firstTry: Tries = { counted: 1, ended: 0, failed: 0, wasSpared: false };
 
 export class Claimer {
   readonly #deps: RecipeDeps;
-  readonly #timeoutMs: number;
-  readonly #taker: TakerState;
-  readonly #endings: Endings;
-  /** The lease for the next jobs. */
-  #current: SharedLease | undefined = undefined;
+  readonly #attempts: Attempts;
+  readonly #leases: JobLeases;
   #claims = 0;
   #contendedUntil = 0;
 
-  constructor(deps: RecipeDeps, timeoutMs: number, taker: TakerState) {
+  constructor(deps: RecipeDeps, attempts: Attempts) {
     this.#deps = deps;
-    this.#timeoutMs = timeoutMs;
-    this.#taker = taker;
-    this.#endings = new Endings(deps, taker);
-  }
-
-  get hasLease(): boolean {
-    return this.#current?.lease.signal.aborted === false;
-  }
-
-  /** The lease for the next take. */
-  async lease(prefix: string): Promise<SharedLease> {
-    if (this.#current?.lease.signal.aborted !== false || this.#current.prefix !== prefix) {
-      const lease = await this.#deps.leaseForJobs({ ttl: checkedMs(this.#timeoutMs), key: prefix });
-      this.#current = { lease, prefix, jobs: 0 };
-    }
-    return this.#current;
+    this.#attempts = attempts;
+    this.#leases = attempts.leases;
   }
 
   /** Whether a take with this lease will probably succeed, so that another one can follow before its answer. */
   expectsSuccess(shared: SharedLease): boolean {
-    return shared === this.#current && !shared.lease.signal.aborted && this.#claims >= this.#contendedUntil;
+    return shared === this.#leases.current && this.#claims >= this.#contendedUntil;
   }
 
   /**
@@ -135,7 +104,7 @@ export class Claimer {
         return guarded(txn, prefix, earlier).claim(step).else().get(pauseKey(prefix)).commit();
       };
       // A rate can refuse the whole transaction, so it takes no endings along.
-      const answer = await (rate === undefined ? this.#endings.sendWith(commit) : commit(this.#txn()));
+      const answer = await (rate === undefined ? this.#attempts.endings.sendWith(commit) : commit(this.#txn()));
       const { succeeded, revision } = answer;
       const results: readonly unknown[] = answer.results;
       if (!succeeded) {
@@ -187,67 +156,6 @@ export class Claimer {
     });
   }
 
-  /**
-   * Ends an attempt. While the servers are away, it tries again as long as the lease holds. Rejects with
-   * CONDITION_FAILED if another worker has taken the job.
-   * @param change a function if it needs calls, such as {@link Claimer.ownOptions}
-   */
-  async end(hold: Hold, change: Change | (() => Promise<Change>)): Promise<void> {
-    const { keys, claim } = hold;
-    if (hold.isEnding) {
-      throw new ClientError('CONDITION_FAILED', `done(), retry() or bury() was already called for job ${keys.id}`);
-    }
-    hold.isEnding = true;
-    if (!hold.isOver) claim.open -= 1;
-    const isLast = claim.open === 0;
-    try {
-      if (hold.progress !== undefined) await hold.progress.stop();
-      const known = typeof change === 'function' ? await change() : change;
-      hold.isFreed = known.deletes.includes(keys.mark);
-      const more = [isLast ? claim.key : undefined, hold.progress && keys.progress];
-      const whole = isLast || hold.progress ? { ...known, deletes: [...known.deletes, ...more] } : known;
-      await this.#endings.send(hold, whole).catch((error: unknown) => this.#sendAgain(hold, whole, error));
-    } catch (error) {
-      hold.isEnding = false;
-      const { signal } = claim.shared.lease;
-      void this.#giveBack(claim, () =>
-        this.#txn().if(keys.mark, 'value', '=', claim.token).delete(keys.mark).delete(keys.progress).commit({ signal }),
-      );
-      throw error;
-    } finally {
-      if (!hold.isOver) claim.shared.jobs -= 1;
-      hold.close();
-      this.revokeIfUnused(claim.shared);
-    }
-  }
-
-  /** Gives back a job without counting the attempt. Never rejects: after an error, the job is only freed. */
-  putBack(hold: Hold): Promise<void> {
-    return this.end(hold, hold.undoing()).catch(() => undefined);
-  }
-
-  /** Stores whether the attempt counts if this program dies. False if it no longer holds the job. */
-  async record(hold: Hold, outcome: 'not begun' | 'begun' | 'spared'): Promise<boolean> {
-    const { keys, claim } = hold;
-    const { key, value } = hold.record(outcome);
-    if (hold.isLost) return false;
-    hold.hasRecord = true;
-    return (await this.#txn().if(keys.mark, 'value', '=', claim.token).set(key, value).commit()).succeeded;
-  }
-
-  /** Waits for a moment first, so that a loop that takes its next job at once keeps the lease. */
-  revokeIfUnused(shared = this.#current): void {
-    if (shared === undefined) return;
-    const { lease } = shared;
-    const isUnused = (): boolean =>
-      shared.jobs === 0 && !lease.signal.aborted && !(shared === this.#current && this.#taker.isRunning());
-    if (!isUnused()) return;
-    this.#deps.clock.schedule(0, () => {
-      // If this fails, the lease expires.
-      if (isUnused()) lease.revoke().catch(() => undefined);
-    });
-  }
-
   #txn(): TxnBuilder {
     return this.#deps.kv.txn() as TxnBuilder;
   }
@@ -263,13 +171,13 @@ export class Claimer {
   async #outcomeOf(claim: Claim, send: (claim: Claim) => Promise<Outcome>): Promise<Outcome> {
     const { shared } = claim;
     const release = (): void => {
-      shared.jobs -= 1;
-      this.revokeIfUnused(shared);
+      shared.takes -= 1;
+      this.#leases.revokeIfUnused(shared);
     };
-    shared.jobs += 1;
+    shared.takes += 1;
     try {
       const outcome = await send(claim);
-      shared.jobs += outcome.holds.length;
+      for (const hold of outcome.holds) shared.holds.add(hold);
       release();
       return outcome;
     } catch (error) {
@@ -277,7 +185,7 @@ export class Claimer {
       if (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND')
         shared.lease.revoke().catch(() => undefined);
       if (claim.names.length > 0 || mayHaveHappened(error))
-        void this.#giveBack(claim, () => this.#undo(claim)).then(release);
+        void this.#leases.giveBack(shared, () => this.#undo(claim)).then(release);
       else release();
       throw error;
     }
@@ -334,52 +242,6 @@ export class Claimer {
     return holds.every((hold) => hold instanceof Hold) ? holds : Promise.all(holds.map(async (hold) => hold));
   }
 
-  async ownOptions(hold: Hold): Promise<OwnOptions> {
-    while (hold.own === undefined) {
-      try {
-        hold.own = ownOptionsOf(await this.#deps.kv.get(hold.keys.options));
-      } catch (error) {
-        await this.#beforeRepeating(hold, error);
-      }
-    }
-    return hold.own ?? {};
-  }
-
-  /** Without room, it leaves out what is optional. See "Full nodes" in `README.md`. */
-  async #sendAgain(hold: Hold, whole: Change, firstError: unknown): Promise<void> {
-    const { prefix, lease } = hold.claim.shared;
-    let doubt: unknown;
-    let isUnmarked = false;
-    for (let error = firstError, change = whole; ;) {
-      if (mayHaveHappened(error)) doubt ??= error;
-      const code = error instanceof ClientError ? error.code : undefined;
-      if (doubt !== undefined && code === 'CONDITION_FAILED') isUnmarked = true;
-      else if ((code === 'NO_SPACE' || code === 'REQUEST_TOO_LARGE') && change.result !== undefined) {
-        change.result.onDrop(error);
-        change = { ...change, result: undefined, deletes: [...change.deletes, hold.keys.result] };
-      } else if (code === 'NO_SPACE' && change.sets?.some(({ isOptional }) => isOptional))
-        change = { ...change, sets: change.sets.filter(({ isOptional }) => !isOptional) };
-      else await this.#beforeRepeating(hold, error, doubt);
-      try {
-        // If the lease still exists, the mark has not expired: the call without an answer has removed it.
-        await (isUnmarked
-          ? this.#deps.kv.set(`${prefix}${LOOK_KEY}`, '', { lease })
-          : this.#endings.send(hold, change));
-        return;
-      } catch (next) {
-        error = next;
-      }
-    }
-  }
-
-  /** Waits, or rejects with `reported` if the failed call is not to be repeated. */
-  async #beforeRepeating(hold: Hold, error: unknown, reported: unknown = error): Promise<void> {
-    const canHelp = isTransient(error) || (error instanceof ClientError && unanswered.has(error.code));
-    if (!canHelp || hold.isOver || hold.stop?.aborted === true) throw reported;
-    await pause(this.#deps, REPEAT_MS, hold.claim.shared.lease.signal);
-    if (hold.isLost) throw reported;
-  }
-
   /** For a take whose jobs nobody has got. */
   async #undo(claim: Claim): Promise<void> {
     const active = await this.#deps.kv.get(claim.key);
@@ -389,19 +251,8 @@ export class Claimer {
       .split('/')
       .map((name) => ({ keys: keysOf(claim.shared.prefix, name) }));
     const holds = await this.#holdsOf(claim, { jobs, revision: active.modRevision, areNeighbours: false });
-    claim.shared.jobs += holds.length;
-    await Promise.all(holds.map((hold) => this.putBack(hold)));
-  }
-
-  /**
-   * After a failed call, jobs may have our marks, with nobody working on them. The lease gets no more jobs, so it ends
-   * with its last one. That can take long, so `unmark` frees them before. Never rejects: the caller has the first error.
-   */
-  async #giveBack({ shared }: Claim, unmark: () => Promise<unknown>): Promise<void> {
-    const { signal } = shared.lease;
-    if (this.#current === shared) this.#current = undefined;
-    while (!signal.aborted && (await unmark().then(() => false, isTransient)))
-      await pause(this.#deps, REPEAT_MS, signal);
+    for (const hold of holds) claim.shared.holds.add(hold);
+    await Promise.all(holds.map((hold) => this.#attempts.putBack(hold)));
   }
 }
 

@@ -22,6 +22,7 @@ import type { History } from '../../../servers/history.js';
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../../recipe.js';
 import { watchUntil } from '../../watch-until.js';
 import { ClaimSize } from './claim-size.js';
+import { Attempts } from '../running/attempts.js';
 import { RUN_JOBS_MIN } from '../running/endings.js';
 import { FreeJobs } from './free-jobs.js';
 import type { GroupRepair } from '../groups/group-repair.js';
@@ -82,7 +83,8 @@ const EMPTY_CLAIMS_MAX = 8;
 const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
 export class Taker {
-  readonly claimer: Claimer;
+  readonly attempts: Attempts;
+  readonly #claimer: Claimer;
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #repair: GroupRepair;
@@ -124,11 +126,8 @@ export class Taker {
     this.#rate = rate && new RateCounter(deps, rate);
     this.#size = new ClaimSize(rate !== undefined);
     this.#prefix = recipePrefix('queue', name);
-    this.claimer = new Claimer(deps, timeoutMs, {
-      isRunning: () => this.#isRunning,
-      isClaiming: () => this.#isClaiming,
-      hasWaiters: () => this.#waiters.size > 0,
-    });
+    this.attempts = new Attempts(deps, timeoutMs);
+    this.#claimer = new Claimer(deps, this.attempts);
     this.#free = this.#newFreeJobs();
   }
 
@@ -149,6 +148,7 @@ export class Taker {
         reject,
       };
       this.#waiters.add(waiter);
+      this.#tellEndings();
       if (signal !== undefined) waiter.cleanUps.push(aborts.listen(signal, () => this.#cancel(waiter, signal)));
       if (!isWorker) this.#askForCatchUp(waiter);
       if (limitMs !== undefined) this.#later(waiter, limitMs, () => this.#leave(waiter).reject(timedOut(limitMs)));
@@ -158,6 +158,7 @@ export class Taker {
       this.#wake?.();
       if (this.#isRunning) return;
       this.#isRunning = true;
+      this.attempts.leases.setTaking(true);
       // Callers that arrive in the same turn share the first round.
       void Promise.resolve().then(() => this.#run());
     });
@@ -190,6 +191,10 @@ export class Taker {
     return lost;
   }
 
+  #tellEndings(): void {
+    this.attempts.endings.nextTake = this.#waiters.size === 0 ? undefined : this.#isClaiming ? 'claim' : 'other';
+  }
+
   #newFreeJobs(): FreeJobs {
     return new FreeJobs(this.#deps, this.#prefix, (name) => this.#lostJobs().some((jobs) => jobs.has(name)));
   }
@@ -202,6 +207,7 @@ export class Taker {
     if (this.#waiters.size > 0) return waiter;
     // The garbage collector would keep all later waiters of an old set alive until its next full run.
     this.#waiters = new Set();
+    this.#tellEndings();
     this.#sleep?.abort();
     return waiter;
   }
@@ -265,7 +271,7 @@ export class Taker {
     repairing.cancel();
     stopClosing();
     this.#isRunning = false;
-    this.claimer.revokeIfUnused();
+    this.attempts.leases.setTaking(false);
   }
 
   #rejectAll(error: unknown): void {
@@ -287,13 +293,14 @@ export class Taker {
     const isClaiming = mayClaim && this.#lostJobs().length === 0 && this.#deps.avoidsClaims?.() !== true;
     if (isClaiming !== this.#isClaiming) this.#free = this.#newFreeJobs();
     this.#isClaiming = isClaiming;
+    this.#tellEndings();
     const mayHaveJobs = await (isClaiming ? this.#mayHaveJobs() : this.#findJobs());
     // In another history, the queue may have another prefix.
     if (history !== this.#deps.history()) return;
     // After a wait, there are usually few jobs, so a second claim would be empty.
     const expectsFew = isClaiming && this.#shortage !== undefined;
     this.#shortage = mayHaveJobs ? undefined : { holds: [] };
-    if (mayHaveJobs && isFull) await this.#send(await this.claimer.lease(prefix), 1)?.done;
+    if (mayHaveJobs && isFull) await this.#send(await this.attempts.leases.next(prefix), 1)?.done;
     else if (mayHaveJobs) await (this.#rate === undefined ? this.#serve(expectsFew) : this.#serveWithin(this.#rate));
     if (this.#shortage !== undefined && history === this.#deps.history()) await this.#wait(this.#shortage);
   }
@@ -305,7 +312,7 @@ export class Taker {
     this.#isWoken = false;
     // Even an empty claim would count.
     if (this.#rate !== undefined) return isWoken;
-    if (this.claimer.hasLease) return true;
+    if (this.attempts.leases.current !== undefined) return true;
     const { prefix } = rangeOf(this.#prefix);
     return (await this.#deps.kv.list({ prefix, limit: 1, keysOnly: true }).toArray()).length > 0;
   }
@@ -360,8 +367,7 @@ export class Taker {
 
   /** Keeps up to two takes in flight. None is left at its end, so lists and watches never race with them. */
   async #serve(expectsFew: boolean): Promise<void> {
-    const { claimer } = this;
-    const lease = await claimer.lease(this.#prefix);
+    const lease = await this.attempts.leases.next(this.#prefix);
     if (!this.#isClaiming) await this.#free.first(CLAIM_KEYS_MAX);
     else if (this.#lostJobs().length > 0) return;
     const { max } = this.#size;
@@ -376,7 +382,7 @@ export class Taker {
     }
     if (expectsFew) return this.#send(lease, CLAIM_KEYS_MAX)?.done;
     const half = Math.ceil((this.#unserved(1)[0]?.concurrency ?? 0) / 2);
-    const canOverlap = claimer.expectsSuccess(lease);
+    const canOverlap = this.#claimer.expectsSuccess(lease);
     const size = canOverlap && half >= RUN_JOBS_MIN ? Math.min(half, CLAIM_KEYS_MAX) : CLAIM_KEYS_MAX;
     let earlier = this.#send(lease, size);
     let later = canOverlap && earlier !== undefined ? this.#send(lease, size, earlier) : undefined;
@@ -399,7 +405,7 @@ export class Taker {
       this.#shortage = { holds: [], blocked: room };
       return;
     }
-    const lease = await this.claimer.lease(this.#prefix);
+    const lease = await this.attempts.leases.next(this.#prefix);
     if (!this.#isClaiming) return this.#send(lease, Math.min(room, CLAIM_KEYS_MAX))?.done;
     if (this.#lostJobs().length > 0) return;
     await this.#send(lease, Math.min(room, this.#size.max, CLAIM_KEYS_MAX))?.done;
@@ -414,7 +420,7 @@ export class Taker {
       !earlier.isDone &&
       this.#shortage === undefined &&
       !this.#needsCatchUp() &&
-      this.claimer.expectsSuccess(lease)
+      this.#claimer.expectsSuccess(lease)
     ) {
       if (this.#waiters.size >= size && this.#unserved(size).length === size) return this.#send(lease, size, earlier);
       await new Promise<void>((resolve) => {
@@ -440,7 +446,7 @@ export class Taker {
     const taking = new Set(earlier?.jobs.map(({ name }) => name));
     const names = this.#free.known(taking.size + count).filter((name) => !taking.has(name));
     const wanted = names.slice(0, count).map((name) => keysOf(this.#prefix, name));
-    return wanted.length === 0 ? undefined : this.claimer.take(wanted, lease, earlier, this.#rate);
+    return wanted.length === 0 ? undefined : this.#claimer.take(wanted, lease, earlier, this.#rate);
   }
 
   /** Undefined if there are no waiters, or no jobs to ask for. */
@@ -449,7 +455,7 @@ export class Taker {
     const { length } = unserved;
     if (length === 0) return undefined;
     const take = this.#isClaiming
-      ? this.claimer.claim(length, lease, earlier?.take, this.#rate)
+      ? this.#claimer.claim(length, lease, earlier?.take, this.#rate)
       : this.#takeKnown(length, lease, earlier?.take);
     if (take === undefined) return undefined;
     const waiters = unserved.slice(0, take.count);
@@ -492,7 +498,7 @@ export class Taker {
           (this.#working.get(claim.shared) ?? new Map<string, Claim>()).set(keys.name, claim),
         );
       this.#leave(waiter).resolve(hold);
-    } else void this.claimer.putBack(hold);
+    } else void this.attempts.putBack(hold);
   }
 }
 
