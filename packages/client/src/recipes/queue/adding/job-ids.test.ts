@@ -132,12 +132,10 @@ test('a transaction that addTo fills to a limit commits, also with a guard', asy
   };
   assert.deepEqual([await commit(123, 0), await commit(124, 0)], [true, false]);
   assert.deepEqual([await commit(122, 0, true), await commit(123, 0, true)], [true, false]);
-  // The bytes of `app/v`, and of the job's keys and values as they were released.
-  const room = requestBytesMax - 5 - 217;
+  // The bytes of `app/v`, and of the job's keys and values.
+  const room = requestBytesMax - 5 - 166;
   assert.deepEqual([await commit(1, room - 100), await commit(1, room)], [true, false]);
-  // The transaction no longer compares the job's key, which has 51 bytes.
-  await commit(1, room + 51);
-  await assert.rejects(commit(1, room + 52), { code: 'REQUEST_TOO_LARGE' });
+  await assert.rejects(commit(1, room + 1), { code: 'REQUEST_TOO_LARGE' });
 });
 
 test('views that are made for each request share their round trips, and close() ends only its own calls', async (t) => {

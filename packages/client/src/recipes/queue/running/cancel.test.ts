@@ -38,7 +38,7 @@ for (const [name, end] of Object.entries(endings)) {
         assert.equal((await queue.get('a'))?.attempts, 2);
         const second = await next(queue);
         await second.done();
-        assert.deepEqual([second.value, second.attempt, await kv.count()], ['new', 1, 0]);
+        assert.deepEqual([second.value, second.attempt, await kv.count()], ['new', 1, group ? 1 : 0]);
       }
     }
   });
@@ -81,7 +81,10 @@ for (const way of ['time limit', 'crash']) {
     await kv.advance('5m');
     void queue.work(() => undefined);
     await kv.advance('1m');
-    assert.equal(await kv.count(), 0);
+    assert.deepEqual(
+      (await kv.list().toArray()).map((row) => row.keyText()),
+      ['queues/q/order/%groups'],
+    );
   });
 }
 

@@ -213,6 +213,8 @@ export class Endings {
     // First, so that their results are easy to find.
     const unlinked = endings.filter(deletesLink);
     for (const { hold } of unlinked) txn.delete(hold.keys.link);
+    // The next job of a group can have the id of a job whose cancel is not known yet. No key may be written twice.
+    const nextPointers = new Set(endings.map(({ advance }) => advance?.next?.keys.pointer));
     for (const ending of endings) {
       const { keys, revision, fate } = ending.hold;
       const change = changeOf(ending);
@@ -223,7 +225,8 @@ export class Endings {
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl: checkedMs(ttl) });
       if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: checkedMs(change.result.ttl) });
-      for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, keys, change);
+      for (const key of change.deletes)
+        if (key !== undefined && !nextPointers.has(key)) deleteKey(txn, key, keys, change);
       if (ending.advance !== undefined) writeAdvance(txn, ending.advance);
       if (!change.deletesJob || state === 'neighbours') continue;
       for (const key of [keys.job, keys.mark, keys.tries]) deleteKey(txn, key, keys, change);
