@@ -4,17 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
 import { checkLooks, newPage, node, open, port, press, skip, useNode } from './browser.mjs';
+import { jobs, keyspace } from './queue-page.mjs';
 
 useNode();
 
-async function keyspace(t, name, options) {
-  await node.cluster.keyspaces.create(name, { replicas: 1, ...options });
-  t.after(() => node.cluster.keyspaces.drop(name));
-  return node.keyspace(name);
-}
-
 const numbered = (length, start = '') => Array.from({ length }, (_, at) => start + at);
-const jobs = (page) => page.getByRole('list', { name: 'Jobs' }).getByRole('listitem');
 const button = (page, name) => page.getByRole('button', { name, exact: true }).first();
 const outcome = (page, kind, hasText) => page.locator(`.outcome.${kind}`, { hasText });
 
@@ -114,10 +108,10 @@ test('a button leaves a job that has taken over the id of the one that was shown
   const { page, queue } = await openWork(t, 'delayed');
   const replace = (id) => queue.add('new', { id, delay: '1h', replace: true });
   const addAgain = (id) => queue.remove(id).then(() => queue.add('new', { id, delay: '1h' }));
-  const refuses = async (name, id, change) => {
+  const refuses = async (name, id, change, what = 'job') => {
     await onNextWrite(page, (route) => change(id).then(() => route.continue()));
     await jobs(page).filter({ hasText: id }).getByRole('button', { name }).click();
-    await outcome(page, 'refused', `“${name}: ${id} of work in shop” failed: the job has changed`).waitFor();
+    await outcome(page, 'refused', `“${name}: ${id} of work in shop” failed: the ${what} has changed`).waitFor();
     const { state, value } = await queue.get(id);
     return [state, value];
   };
@@ -127,7 +121,7 @@ test('a button leaves a job that has taken over the id of the one that was shown
   await addDead(queue, ['g0'], { group: 'ann' });
   await page.getByRole('link', { name: 'Dead letters' }).click();
   const dieAgain = (id) => queue.remove(id).then(() => addDead(queue, [id], { group: 'ann' }));
-  assert.deepEqual(await refuses('Retry', 'g0', dieAgain), ['dead', 'g0']);
+  assert.deepEqual(await refuses('Retry', 'g0', dieAgain, 'dead letter'), ['dead', 'g0']);
 });
 
 test('Delete removes a job that waits behind another of its group', { skip }, async (t) => {

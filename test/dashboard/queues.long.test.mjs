@@ -1,16 +1,12 @@
 // The pages of queues, and the dead letters in the overview. Each test has its own keyspace.
 // Longer than 400 lines because its tests share their helpers and one browser.
 import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
 import { test } from 'node:test';
 import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
+import { find, jobs, keyspace, link, show, untilFigure } from './queue-page.mjs';
 
 useNode();
-
-async function keyspace(t, name, options) {
-  await node.cluster.keyspaces.create(name, { replicas: 1, ...options });
-  t.after(() => node.cluster.keyspaces.drop(name));
-  return node.keyspace(name);
-}
 
 /** Lets a worker fail this many jobs. */
 async function failJobs(queue, count, error, options) {
@@ -21,20 +17,7 @@ async function failJobs(queue, count, error, options) {
 }
 
 const noQuorum = { status: 503, json: { error: { code: 'UNAVAILABLE', message: 'no quorum' } } };
-const link = (page, name) => page.getByRole('link', { name, exact: true });
-const jobs = (page) => page.getByRole('list', { name: 'Jobs' }).getByRole('listitem');
 const idsOf = (page) => jobs(page).getByRole('link').allTextContents();
-const figure = (page, name) =>
-  page.locator('.figures div', { has: page.getByText(name, { exact: true }) }).locator('dd');
-const untilFigure = (page, name, value) => figure(page, name).getByText(value, { exact: true }).waitFor();
-
-async function show(page, state, firstId) {
-  await link(page, state).click();
-  await jobs(page).first().getByText(firstId, { exact: true }).waitFor();
-  return (await jobs(page).allInnerTexts()).map((text) =>
-    text.replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/g, 'TIME').replaceAll(/\s+/g, ' '),
-  );
-}
 
 test('a queue in a sharded keyspace shows its jobs by state, with whole errors', { skip }, async (t) => {
   const kv = await keyspace(t, 'shop', { shards: 4 });
@@ -71,11 +54,13 @@ test('a queue in a sharded keyspace shows its jobs by state, with whole errors',
     'usual due TIME Delete "<img src=x>"',
   ]);
   assert.deepEqual(await show(page, 'Delayed', 'again'), [
-    'again due TIME failed TIME attempts made: 1 Run now Delete {"to":"bob@example.org"} Last error: connect ETIMEDOUT',
+    'again due TIME failed TIME attempts made: 1 Run now Delete {"to":"bob@example.org"} Last error: connect ETIMEDOUT Stack',
     'later due TIME Run now Delete 3',
   ]);
   await checkLooks(page, 'queue-delayed');
-  assert.deepEqual(await show(page, 'Active', 'running'), ['running due TIME attempt 1 {"to":"eve@example.org"}']);
+  assert.deepEqual(await show(page, 'Active', 'running'), [
+    `running running for SECONDS started TIME host ${hostname()}, process ${process.pid} due TIME attempt 1 Cancel {"to":"eve@example.org"}`,
+  ]);
   assert.deepEqual(await show(page, 'Repeating', 'at/night'), [
     'at/night 30 2 * * * (Europe/Berlin) next TIME 9007199254740993',
   ]);
@@ -167,7 +152,7 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
     running.progress(progress);
     await page.getByText(`Progress: ${JSON.stringify(progress)}`).waitFor();
   }
-  assert.equal(await page.locator('main img, .states button, .jobs button').count(), 0);
+  assert.deepEqual(await page.locator('main img, .states button, .jobs button').allTextContents(), ['Cancel']);
   await checkLooks(page, 'queue-progress');
   await show(page, 'Delayed', 'a&b+ #.png');
   page.once('dialog', (dialog) => dialog.dismiss());
@@ -194,11 +179,6 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
   assert.equal((await other.counts()).waiting, 1);
   await running.done();
 });
-
-async function find(page, id) {
-  await page.getByRole('searchbox', { name: 'Job id' }).fill(id);
-  await press(page, 'Find');
-}
 
 test('a job is found by its id, and followed up to its result', { skip }, async (t) => {
   const queue = (await keyspace(t, 'find', { shards: 2 })).prefix('app/').queue('uploads');

@@ -162,11 +162,11 @@ test('a user with one queue sees only that, and changes it only with the right t
   await page.getByText('it failed').waitFor();
   await page.locator('.figures dd').getByText(/ s$/).waitFor();
   const buttons = () => page.locator('main button').allTextContents();
-  assert.deepEqual(await buttons(), ['Find']);
+  assert.deepEqual(await buttons(), ['Find', 'Filter']);
   await page.getByLabel('Job id').fill((await own.list('waiting')).jobs[0].id);
   await press(page, 'Find');
   await page.getByText('"second"').waitFor();
-  assert.deepEqual([await buttons(), denied], [['Find'], []]);
+  assert.deepEqual([await buttons(), denied], [['Find', 'Filter'], []]);
   await page.evaluate(() => (location.hash = location.hash.replace('mail', 'mail2')));
   await page.getByText('You may not read this queue.').waitFor();
 

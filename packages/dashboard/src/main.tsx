@@ -60,9 +60,10 @@ interface Route {
   readonly keyspace: string | undefined;
   /** Only if the address has one. */
   readonly prefix: string | undefined;
-  /** The queue whose page is open, and the state of the jobs that it lists. */
+  /** The queue whose page is open, and the state and the group of the jobs that it lists. */
   readonly queue: string | undefined;
   readonly state: string | undefined;
+  readonly group: string | undefined;
 }
 
 function placeOf(hash: string, me: Me): Route {
@@ -80,6 +81,7 @@ function placeOf(hash: string, me: Me): Route {
     prefix: given.get('prefix') ?? undefined,
     queue: given.get('queue') || undefined,
     state: given.get('state') ?? undefined,
+    group: given.get('group') || undefined,
   };
 }
 
@@ -210,7 +212,7 @@ function Content({ place, cluster, runner }: ContentProps): JSX.Element {
     return <p class="panel">You may neither read keys nor observe the cluster. Ask root for a role.</p>;
   if (page === 'queues' && place.queue !== undefined) {
     const queue = queueAt(keyspace ?? 'default', prefix ?? '', place.queue);
-    return <QueuePage key={`${keyspace} ${queue.prefix}`} queue={queue} state={state} />;
+    return <QueuePage key={`${keyspace} ${queue.prefix}`} queue={{ ...queue, group: place.group }} state={state} />;
   }
   if (page === 'keys' || page === 'queues' || page === 'coordination') {
     const Recipes = page === 'queues' ? Queues : Coordination;

@@ -1,5 +1,6 @@
 /** The navigation state of the pages for keys and keyspaces. It is stored in the URL, so that links, reloads and the Back button work. */
 import { binaryOf, type Bounds, endOf, percent, rangeQuery } from './key.js';
+import type { Queue } from './queue-calls.js';
 
 export interface KeyPlace {
   readonly keyspace: string;
@@ -56,12 +57,12 @@ export function hashOfRecipes(page: 'coordination' | 'queues', keyspace: string,
   return `#${page}?${new URLSearchParams({ keyspace, prefix })}`;
 }
 
-/** `#queues?keyspace=shop&prefix=&queue=emails&state=dead`. Without a state, the page chooses one that has jobs. */
-export function hashOfQueue(queue: Readonly<Record<'keyspace' | 'below' | 'name', string>>, state?: string): string {
-  return `${hashOfRecipes('queues', queue.keyspace, queue.below)}&${new URLSearchParams({ queue: queue.name, ...(state && { state }) })}`;
+/** `#queues?keyspace=shop&prefix=&queue=emails&group=ann&state=dead`. Without a state, the page chooses one that has jobs. */
+export function hashOfQueue({ keyspace, below, name, group }: Queue, state?: string): string {
+  return `${hashOfRecipes('queues', keyspace, below)}&${new URLSearchParams({ queue: name, ...(group && { group }), ...(state && { state }) })}`;
 }
 
-export function hashOfJob(queue: Parameters<typeof hashOfQueue>[0], id: string): string {
+export function hashOfJob(queue: Queue, id: string): string {
   return `${hashOfQueue(queue)}&${new URLSearchParams({ job: id })}`;
 }
 

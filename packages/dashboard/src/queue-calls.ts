@@ -17,6 +17,8 @@ export interface Queue {
   readonly name: string;
   /** The prefix of its keys. */
   readonly prefix: string;
+  /** The filter of its page. Counts, lists and actions for many jobs then cover only this group. */
+  readonly group?: string | undefined;
 }
 
 /** Rows that can be large, by key. Of a job they have only the start. */

@@ -1,22 +1,24 @@
 /** The jobs of a queue in one state, page by page, and one job by its id. */
 import { exactJson } from '@kvorum/client/internal/base/json-integers.js';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import type { JobKeys } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
 import type { JobState } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ActionButton } from './action.js';
-import { dateAndTime } from './format.js';
+import { dateAndTime, duration } from './format.js';
 import { Coloured } from './json.js';
 import { keyPath, showKey } from './key.js';
 import { Pager } from './pager.js';
-import { hashOf, keysOf } from './place.js';
+import { hashOf, hashOfQueue, keysOf } from './place.js';
 import type { LargeRows, Queue } from './queue-calls.js';
 import { showFullName } from './recipes.js';
 import { TEXT_CHARS, usePolled } from './section.js';
 import {
   cancelJob,
   changeLetter,
+  deleteJob,
   type FoundJob,
   type Job,
   type Page,
@@ -30,6 +32,8 @@ import {
 const ERROR_CHARS = 500;
 /** A click this soon after a row has moved was meant for the row that was there before. */
 const MOVED_MS = 500;
+const CANCEL_EFFECTS =
+  'If you press OK, the job is deleted and does not run again. Its handler is told to stop through job.signal, but nothing that it has done is undone.';
 
 interface JobsProps {
   readonly queue: Queue;
@@ -39,8 +43,14 @@ interface JobsProps {
 export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: JobState }): JSX.Element {
   return (
     <Paged read={(after, known) => readJobs(queue, state, after, known)}>
-      {(job, rows, at) => (
-        <JobItem key={job.value.keys.name} queue={queue} job={job} at={at} rows={rows} mayChange={mayChange} />
+      {(job, rows) => (
+        <JobItem
+          key={job.value?.keys.name ?? `${job.id} ${job.startedAtMs}`}
+          queue={queue}
+          job={job}
+          rows={rows}
+          mayChange={mayChange}
+        />
       )}
     </Paged>
   );
@@ -49,6 +59,7 @@ export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: 
 /** Follows one job through its states, up to its result. */
 export function JobById({ queue, id, mayChange }: JobsProps & { readonly id: string }): JSX.Element {
   const [found, problem] = usePolled<FoundJob>((known) => readJob(queue, id, known?.rows));
+  const { result, ending } = found ?? {};
   const shown = showKey({ key: found?.id ?? id });
   return (
     <>
@@ -56,18 +67,19 @@ export function JobById({ queue, id, mayChange }: JobsProps & { readonly id: str
       {found === undefined && !problem && <p class="quiet">Loading …</p>}
       <ol class="jobs" aria-label="Jobs">
         {found?.job && <JobItem queue={queue} job={found.job} rows={found.rows} mayChange={mayChange} showsState />}
-        {found?.result !== undefined && (
+        {(result ?? ending) !== undefined && (
           <li>
             <div>
               <span>{shown}</span>
-              <b>done</b>
+              <b>{ending?.state ?? 'done'}</b>
             </div>
-            <p>Result: {found.result === '' ? 'none' : <Value json={found.result} />}</p>
-            {found.result.length > TEXT_CHARS && <Folded title="Whole result" text={found.result} />}
+            {ending && <p class="degraded">No result: {ending.why}</p>}
+            {result !== undefined && <p>Result: {result === '' ? 'none' : <Value json={result} />}</p>}
+            {result !== undefined && result.length > TEXT_CHARS && <Folded title="Whole result" text={result} />}
           </li>
         )}
       </ol>
-      {found && (found.job ?? found.result) === undefined && (
+      {found && (found.job ?? result ?? ending) === undefined && (
         <p class="jobs quiet">
           No job has the id {shown}. One that is done is found only if its worker has the option <code>keep</code>.
         </p>
@@ -97,7 +109,7 @@ export function Repeating({ queue }: { readonly queue: Queue }): JSX.Element {
 
 interface PagedProps<T> {
   readonly read: (after: string, known: LargeRows | undefined) => Promise<Page<T>>;
-  readonly children: (item: T, rows: LargeRows, at: number) => JSX.Element;
+  readonly children: (item: T, rows: LargeRows) => JSX.Element;
 }
 
 function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
@@ -115,7 +127,7 @@ function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
       {shown === undefined && !problem && <p class="quiet">Loading …</p>}
       {shown?.items.length === 0 && <p class="quiet">{starts.length === 0 ? 'None.' : 'None on this page.'}</p>}
       <ol class="jobs" aria-label="Jobs">
-        {shown?.items.map((item, at) => children(item, shown.rows, at))}
+        {shown?.items.map((item) => children(item, shown.rows))}
       </ol>
     </>
   );
@@ -124,8 +136,6 @@ function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
 interface JobItemProps {
   readonly queue: Queue;
   readonly job: Job;
-  /** Its place in the list. */
-  readonly at?: number;
   readonly rows: LargeRows;
   readonly mayChange: boolean;
   readonly showsState?: boolean;
@@ -133,30 +143,26 @@ interface JobItemProps {
 
 function JobItem(props: JobItemProps): JSX.Element {
   const { queue, job, rows, mayChange, showsState } = props;
-  const { id, value, group, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
-  const { keys, json } = value;
+  const { id, value, group, cancelled, progress, error, stack } = job;
+  const keys = cancelled ? undefined : value?.keys;
   // The link leads to the key with the whole value.
-  const selected = keyPath({ key: [keys.job, keys.parked].find((key) => key && rows.has(key)) ?? keys.dead });
-  const facts = [
-    group && `group ${showKey({ key: group })}`,
-    job.state !== 'dead' && dueAtMs && `due ${dateAndTime(dueAtMs)}`,
-    failedAtMs && `failed ${dateAndTime(failedAtMs)}`,
-    priority > 0 && `priority ${priority}`,
-    attemptsMade && (job.state === 'active' ? `attempt ${attemptsMade}` : `attempts made: ${attemptsMade}`),
-  ];
+  const key = keys && ([keys.job, keys.parked].find((each) => each && rows.has(each)) ?? keys.dead);
+  const href = key && hashOf({ ...keysOf(queue.keyspace), prefix: queue.prefix, selected: keyPath({ key }) });
   return (
     <li>
       <div>
-        <a href={hashOf({ ...keysOf(queue.keyspace), prefix: queue.prefix, selected })}>{showKey({ key: id })}</a>
+        {href ? <a href={href}>{showKey({ key: id })}</a> : <span>{showKey({ key: id })}</span>}
         {showsState && <b>{job.state === 'dead' ? 'dead letter' : job.state}</b>}
-        {facts.filter(Boolean).map((fact) => (
+        {cancelled && <b class="degraded">cancelled, but its handler still runs</b>}
+        {group && <a href={hashOfQueue({ ...queue, group }, job.state)}>group {showKey({ key: group })}</a>}
+        {factsOf(job).map((fact) => (
           <span key={fact} class="quiet">
             {fact}
           </span>
         ))}
-        {mayChange && job.state !== 'active' && <Buttons {...props} />}
+        {mayChange && keys && <Buttons {...props} keys={keys} />}
       </div>
-      <Value json={json} />
+      {value && <Value json={value.json} />}
       {typeof progress === 'string' && (
         <p>
           Progress: <Value json={progress} />
@@ -174,16 +180,38 @@ function JobItem(props: JobItemProps): JSX.Element {
   );
 }
 
-function Buttons({ queue, job: { id, state, value }, rows, at }: JobItemProps): JSX.Element {
+function factsOf(job: Job): string[] {
+  const { state, formerId, priority, dueAtMs, failedAtMs, attemptsMade, worker, startedAtMs } = job;
+  const facts = [
+    formerId && `former id ${showKey({ key: formerId })}`,
+    // The worker's clock may be ahead of the browser's.
+    startedAtMs && `running for ${duration(Math.max(0, Date.now() - startedAtMs))}`,
+    startedAtMs && `started ${dateAndTime(startedAtMs)}`,
+    worker && `host ${showKey({ key: worker.host })}, process ${worker.pid}`,
+    state !== 'dead' && dueAtMs && `due ${dateAndTime(dueAtMs)}`,
+    failedAtMs && `failed ${dateAndTime(failedAtMs)}`,
+    priority > 0 && `priority ${priority}`,
+    attemptsMade && (state === 'active' ? `attempt ${attemptsMade}` : `attempts made: ${attemptsMade}`),
+  ];
+  return facts.flatMap((fact) => fact || []);
+}
+
+function Buttons({ queue, job: { id, state }, keys, rows }: JobItemProps & { readonly keys: JobKeys }): JSX.Element {
   const element = useRef<HTMLSpanElement>(null);
+  const top = useRef<number | undefined>(undefined);
   // Only these buttons wait: the rows of a busy queue move all the time, and Pause must work then.
-  useLayoutEffect(() => void element.current?.animate({ pointerEvents: ['none', 'none'] }, MOVED_MS), [at]);
+  useLayoutEffect(() => {
+    if (top.current !== element.current?.offsetTop)
+      element.current?.animate({ pointerEvents: ['none', 'none'] }, MOVED_MS);
+    top.current = element.current?.offsetTop;
+  });
   const shown = `${showKey({ key: id })} of ${showFullName(queue, queue.name)}`;
   const change = (done: string, writesOf: typeof retryWrites) => async (): Promise<string> => {
-    if (await changeLetter(queue, value.keys, rows, writesOf)) return `${done} ${shown}.`;
+    if (await changeLetter(queue, keys, rows, writesOf)) return `${done} ${shown}.`;
     throw new Error('the dead letter has changed or is gone, so nothing was done');
   };
-  const cancel = (): Promise<string> => cancelJob(queue, value.keys).then(() => `Deleted ${shown}.`);
+  const remove = (): Promise<string> => deleteJob(queue, keys).then(() => `Deleted ${shown}.`);
+  const cancel = (): Promise<string> => cancelJob(queue, keys).then(() => `Cancelled ${shown}.`);
   const button = (label: string, run: () => Promise<string>, question?: string): JSX.Element => (
     <ActionButton title={`${label}: ${shown}`} question={question} run={run} class={question && 'destructive'}>
       {label}
@@ -191,12 +219,12 @@ function Buttons({ queue, job: { id, state, value }, rows, at }: JobItemProps): 
   );
   return (
     <span ref={element} class="buttons">
-      {state === 'delayed' &&
-        button('Run now', () => runNow(queue, value.keys).then(() => `The job ${shown} is due now.`))}
+      {state === 'delayed' && button('Run now', () => runNow(queue, keys).then(() => `The job ${shown} is due now.`))}
       {state === 'dead' && button('Retry', change('Retried', retryWrites))}
-      {state === 'dead'
-        ? button('Delete', change('Deleted', deleteWrites), `Delete the dead letter ${shown}?`)
-        : button('Delete', cancel, `Delete the job ${shown}, so that it does not run?`)}
+      {state === 'dead' && button('Delete', change('Deleted', deleteWrites), `Delete the dead letter ${shown}?`)}
+      {(state === 'waiting' || state === 'delayed') &&
+        button('Delete', remove, `Delete the job ${shown}, so that it does not run?`)}
+      {state === 'active' && button('Cancel', cancel, `Cancel the running job ${shown}? ${CANCEL_EFFECTS}`)}
     </span>
   );
 }

@@ -3,7 +3,7 @@ import { jobStates } from '@kvorum/client/internal/recipes/queue/reading/job-lis
 import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { count, duration } from './format.js';
+import { count } from './format.js';
 import { Pager } from './pager.js';
 import { hashOfQueue } from './place.js';
 import type { Queue } from './queue-calls.js';
@@ -11,7 +11,7 @@ import { stateTitles } from './queue-page.js';
 import { RecipePage, type RecipePlace } from './recipe-page.js';
 import { type Folder, showName } from './recipes.js';
 import { usePolled } from './section.js';
-import { findQueues, PAGE_ITEMS, readAgeMs, readSummary, type Summary } from './stored-queues.js';
+import { findQueues, PAGE_ITEMS, readAge, readSummary, type Summary } from './stored-queues.js';
 import { Table } from './table.js';
 
 const QUEUES_AT_ONCE = 4;
@@ -86,12 +86,12 @@ function QueueList({ folder }: { readonly folder: Folder }): JSX.Element {
 }
 
 function Age({ queue }: { readonly queue: Queue }): JSX.Element {
-  const [ageMs, problem] = usePolled(() => readAgeMs(queue));
+  const [age, problem] = usePolled(() => readAge(queue));
   if (problem !== undefined)
     return (
       <span class="danger" title={problem}>
         unknown
       </span>
     );
-  return <>{ageMs === undefined ? '…' : duration(ageMs)}</>;
+  return <span title={age?.note}>{age?.text ?? '…'}</span>;
 }

@@ -19,11 +19,12 @@ import {
   type StoredRepeat,
 } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { duration } from './format.js';
 import { baseOf, binaryOf, endOf, rangeQuery, type Row } from './key.js';
 import { mayUse, type Me } from './me.js';
 import { callOf, type LargeRows, type Queue } from './queue-calls.js';
 import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
-import { RequestError, requestJson, requestRows, send, sendTxn } from './request.js';
+import { messageOf, request, RequestError, requestJson, requestRows, send, sendTxn } from './request.js';
 
 /** Of queues, and of jobs. */
 export const PAGE_ITEMS = 20;
@@ -31,13 +32,18 @@ export const PAGE_ITEMS = 20;
 const SEARCH_REQUESTS_MAX = 1_000;
 /** The time limit of Clear, which is one request. It gets a millisecond more for each job. */
 const CLEAR_MS = 30_000;
+const PARTIAL_AGE =
+  'The queue has more groups than this page reads, so a job may have waited longer. Its metrics cover all groups.';
 
 export interface Summary extends QueueCounts {
   readonly isPaused: boolean;
 }
 
 /** The value and the progress stay text, because parsing would round their numbers. The value may be cut off. */
-export type Job = JobInfo<{ readonly json: string; readonly keys: JobKeys }>;
+export type Job = JobInfo<StoredValue | undefined>;
+
+/** A cancelled job has none once the history is compacted. */
+type StoredValue = { readonly json: string; readonly keys: JobKeys };
 
 export type Repeat = StoredRepeat & { readonly name: string };
 
@@ -48,12 +54,14 @@ export interface Page<T> {
   readonly rows: LargeRows;
 }
 
-/** What a queue has under one id: a job, a kept result, or neither. */
+/** What a queue has under one id: a job, a kept result, a reason for a missing result, or nothing. */
 export interface FoundJob {
   readonly id: string;
   readonly job: Job | undefined;
   /** Empty if the job returned nothing. */
   readonly result: string | undefined;
+  /** Of a job that has ended without a result. */
+  readonly ending: { readonly state: 'cancelled' | 'done'; readonly why: string } | undefined;
   readonly rows: LargeRows;
 }
 
@@ -97,22 +105,29 @@ export function findQueues(folder: Folder): Promise<Listed<Queue>> {
 
 export async function readSummary(queue: Queue): Promise<Summary> {
   const call = callOf(queue);
-  const [counts, [pause]] = await Promise.all([countJobs(call), call.deps.kv.getMany([pauseKey(queue.prefix)])]);
+  const [counts, [pause]] = await Promise.all([
+    countJobs(call, queue.group),
+    call.deps.kv.getMany([pauseKey(queue.prefix)]),
+  ]);
   return { ...counts, isPaused: pause !== undefined };
 }
 
 /** The first tab that has something to show. */
 export async function readFirstState(queue: Queue): Promise<JobState | 'repeating'> {
   const call = callOf(queue);
-  const counts = await countJobs(call);
+  const counts = await countJobs(call, queue.group);
   const state = jobStates.find((each) => counts[each] > 0);
-  if (state !== undefined) return state;
+  if (state !== undefined || queue.group !== undefined) return state ?? 'waiting';
   return (await call.deps.kv.count({ prefix: queueKey(queue.prefix, 'repeat') })) > 0 ? 'repeating' : 'waiting';
 }
 
 /** Of the oldest waiting job. Behind thousands of delayed jobs this takes hundreds of requests, so counts do not wait for it. */
-export async function readAgeMs(queue: Queue): Promise<number> {
-  return (await boundedOldestWaiting(callOf(queue))).oldestWaitingMs;
+export async function readAge(queue: Queue): Promise<{ readonly text: string; readonly note: string | undefined }> {
+  const { oldestWaitingMs, isPartial } = await boundedOldestWaiting(callOf(queue), { group: queue.group });
+  return {
+    text: `${isPartial ? 'at least ' : ''}${duration(oldestWaitingMs)}`,
+    note: isPartial ? PARTIAL_AGE : undefined,
+  };
 }
 
 export async function countLetters({ keyspace, prefix }: Queue): Promise<number> {
@@ -122,7 +137,7 @@ export async function countLetters({ keyspace, prefix }: Queue): Promise<number>
 
 export async function readJobs(queue: Queue, state: JobState, after: string, known?: LargeRows): Promise<Page<Job>> {
   const rows: LargeRows = new Map();
-  const options = { limit: PAGE_ITEMS, cursor: after };
+  const options = { limit: PAGE_ITEMS, cursor: after, group: queue.group };
   const { jobs, cursor } = await listJobs(callOf(queue, known, rows), state, options, storedValue, String);
   return { items: jobs, cursor, rows };
 }
@@ -133,12 +148,28 @@ export async function readJob(queue: Queue, id: string, known?: LargeRows): Prom
   const call = callOf(queue, known, rows);
   const job = await getJob(call, id, storedValue, String);
   const result = job === undefined ? await call.deps.kv.get(resultOf(queue.prefix, id)) : undefined;
+  const ending = (job ?? result) === undefined ? await readEnding(queue, id) : undefined;
   // A pasted id may have brought a space, but an id can also have one.
-  if ((job ?? result) === undefined && /\S/.test(id) && id !== id.trim()) return readJob(queue, id.trim(), known);
-  return { id, job, result: result?.text(), rows };
+  if ((job ?? result ?? ending) === undefined && /\S/.test(id) && id !== id.trim())
+    return readJob(queue, id.trim(), known);
+  return { id, job, result: result?.text(), ending, rows };
 }
 
-function storedValue(json: string, keys: JobKeys): Job['value'] {
+/** A result itself is read from its key, because the route would send all of it for each update of the page. */
+async function readEnding(queue: Queue, id: string): Promise<FoundJob['ending']> {
+  try {
+    await request(`${routeOf(queue, 'result', 'show')}${jobQuery({ id })}&wait=0s`);
+    return undefined;
+  } catch (error) {
+    const code = error instanceof RequestError ? error.code : '';
+    if (code === 'JOB_CANCELLED') return { state: 'cancelled', why: messageOf(error) };
+    if (code === 'RESULT_DROPPED') return { state: 'done', why: messageOf(error) };
+    if (code === 'JOB_NOT_FOUND' || code === 'JOB_FAILED' || code === 'INVALID_ARGUMENT') return undefined;
+    throw error;
+  }
+}
+
+function storedValue(json: string, keys: JobKeys): StoredValue {
   return { json, keys };
 }
 
@@ -163,7 +194,8 @@ export async function setPaused({ keyspace, prefix }: Queue, isPaused: boolean):
 
 /** Resolves with the number of deleted jobs. */
 export async function clearState(queue: Queue, state: ClearState, jobs: number): Promise<number> {
-  const response = await send('POST', `${routeOf(queue, 'clear')}&state=${state}`, undefined, CLEAR_MS + jobs);
+  const group = queue.group === undefined ? '' : `&group=${encodeURIComponent(queue.group)}`;
+  const response = await send('POST', `${routeOf(queue, 'clear')}&state=${state}${group}`, undefined, CLEAR_MS + jobs);
   return (await response.json()).deleted;
 }
 
@@ -171,19 +203,27 @@ export async function runNow(queue: Queue, keys: JobKeys): Promise<void> {
   await send('POST', routeOf(queue, 'run-now') + jobQuery(keys));
 }
 
-/** False if no dead letter has this id. A node does this, because it needs nested transactions. */
-export async function retryInGroup(queue: Queue, job: Pick<JobKeys, 'id'>): Promise<boolean> {
+/** False if the dead letter is gone, also if another job has its id. A node does this, because it needs nested transactions. */
+export async function retryInGroup(queue: Queue, job: JobKeys): Promise<boolean> {
   try {
     await send('POST', routeOf(queue, 'retry') + jobQuery(job));
     return true;
   } catch (error) {
-    if (error instanceof RequestError && error.code === 'JOB_NOT_FOUND') return false;
+    if (error instanceof RequestError && ['JOB_NOT_FOUND', 'CONDITION_FAILED'].includes(error.code)) return false;
     throw error;
   }
 }
 
+/** Leaves a job that a worker has taken since it was shown. */
+export async function deleteJob(queue: Queue, keys: JobKeys): Promise<void> {
+  await send('DELETE', routeOf(queue, 'job', 'remove') + jobQuery(keys)).catch((error: unknown) => {
+    if (!(error instanceof RequestError && error.code === 'JOB_ACTIVE')) throw error;
+    throw new Error(`a worker holds the job ${JSON.stringify(keys.id)} by now. To stop it, press Cancel under Active`);
+  });
+}
+
 export async function cancelJob(queue: Queue, keys: JobKeys): Promise<void> {
-  await send('DELETE', routeOf(queue, 'job', 'remove') + jobQuery(keys));
+  await send('DELETE', `${routeOf(queue, 'job', 'cancel --force')}${jobQuery(keys)}&force=true`);
 }
 
 /** With the position from its name, the node refuses to change another job that has the id by then. */

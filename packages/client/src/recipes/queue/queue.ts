@@ -346,7 +346,7 @@ export class Queue<T = unknown, Result = unknown> {
 
   /** Retries all dead letters that exist now, and resolves with their number. Not atomic. */
   retryAll(options: CallOptions = {}): Promise<number> {
-    return this.#write(options, (call) => retryAllLetters(call, (id) => retryLetter(call, id)));
+    return this.#write(options, (call) => retryAllLetters(call, ({ id }) => retryLetter(call, id)));
   }
 
   /**

@@ -153,15 +153,24 @@ async function retry(call: QueueCall<ProducerDeps>, letter: StoredLetter): Promi
 }
 
 /**
- * @param retryInGroup retries one letter by its id. The dashboard leaves that to a node.
+ * @param retryInGroup retries one letter of a group. The dashboard leaves that to a node.
  * @param done counts the retried letters, also if the call fails
+ * @param group leaves all letters that are not in this group
  */
 export function retryAllLetters(
   call: QueueCall<QueueStore>,
-  retryInGroup: (id: string) => Promise<boolean>,
+  retryInGroup: (keys: JobKeys) => Promise<boolean>,
   done?: { letters: number },
+  group?: string,
 ): Promise<number> {
-  return changeAll(call, 'retried', retryWrites, () => true, retryInGroup, done);
+  return changeAll(
+    call,
+    'retried',
+    retryWrites,
+    ({ keys }) => group === undefined || keys.group === group,
+    retryInGroup,
+    done,
+  );
 }
 
 /** Checks the options, and returns the call that deletes the letters. */
@@ -180,8 +189,8 @@ async function changeAll(
   { deps: { kv }, prefix, deadline }: QueueCall<QueueStore>,
   verb: string,
   writesOf: typeof retryWrites,
-  isWanted: (letter: Letter) => boolean,
-  changeInGroup?: (id: string) => Promise<boolean>,
+  isWanted: (letter: StoredLetter) => boolean,
+  changeInGroup?: (keys: JobKeys) => Promise<boolean>,
   done = { letters: 0 },
 ): Promise<number> {
   const apply = async (letters: readonly StoredLetter[]): Promise<void> => {
@@ -190,7 +199,7 @@ async function changeAll(
   };
   // Each group's letters keep their order.
   const applyInGroup = async (letters: readonly StoredLetter[], group: string | undefined): Promise<void> => {
-    for (const { keys } of letters) if (keys.group === group && (await changeInGroup?.(keys.id))) done.letters += 1;
+    for (const { keys } of letters) if (keys.group === group && (await changeInGroup?.(keys))) done.letters += 1;
   };
   const page = (start?: Uint8Array): Promise<KeyValue[]> =>
     kv.list({ prefix: queueKey(prefix, 'dead'), start, limit: PAGE_LETTERS, ...deadline.step() }).toArray();
