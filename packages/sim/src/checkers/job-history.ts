@@ -1,11 +1,12 @@
 /**
  * What has become of each job, read from the keys of a queue whose workers all have `keep` and the same `rate`. Checks that
- * only its worker removes a held job, that a result comes with the end of its job, and that `rate` and `overlap` hold.
+ * only its worker or a cancel removes a held job, that a result comes with the end of its job, and that `rate` and `overlap` hold.
  * It checks the rules of `replace` without the keys of chains: it only knows which id each call was given.
  */
 import { decodeUtf8 } from '@kvorum/core/base/utf8.js';
 import type { HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Violate } from '../run-report.js';
+import { noticeIn } from './cancelled-jobs.js';
 
 export interface StoredJob {
   /** As its keys spell it. */
@@ -15,10 +16,14 @@ export interface StoredJob {
   readonly addedAt: number;
   isHeld: boolean;
   hasFailed: boolean;
-  /** As JSON. */
+  /** The last revision that deleted it or its dead letter. */
+  endedAt?: number;
+  /** As JSON, or RESULT_DROPPED. */
   result?: string;
   replacedBy?: number;
+  /** Deleted by `clear` or `remove` while no worker held it. */
   isCleared?: true;
+  isCancelled?: true;
   /** Deleted by its worker for a newer job. Beside `isCleared`, it was one or the other. */
   isDropped?: true;
   wasTaken?: true;
@@ -30,6 +35,7 @@ export interface StoredJob {
 
 /** A change of the key `KIND/NAME`. */
 interface Write {
+  /** A notice for waiters has the kind `cancels`, or stands for a result. */
   readonly kind: string;
   readonly name: string;
   /** Undefined for a deletion. */
@@ -64,6 +70,11 @@ export class JobHistory {
     this.#violate = violate;
   }
 
+  /** The last revision that it has seen. */
+  get revision(): number {
+    return this.#revision;
+  }
+
   /** Takes the records in order. */
   add(record: HistoryRecord): void {
     const key = decodeUtf8(record.key);
@@ -73,7 +84,11 @@ export class JobHistory {
     const [kind = '', name = ''] = key.slice(this.#prefix.length).split('/');
     const { value, lease, deadlineMs } = record.row;
     const text = record.isTombstone ? undefined : decodeUtf8(value);
-    this.#writes.push({ kind, name, text, hasLease: lease !== 0n, deadlineMs });
+    const notice = noticeIn(kind, name, text);
+    const write = { kind, name, text, hasLease: lease !== 0n, deadlineMs };
+    if (notice === undefined) this.#writes.push(write);
+    else if (notice.code === 'JOB_CANCELLED') this.#writes.push({ ...write, kind: 'cancels', name: notice.id });
+    else this.#writes.push({ ...write, kind: 'results', name: notice.id, text: notice.code });
   }
 
   endRevision(): void {
@@ -85,7 +100,7 @@ export class JobHistory {
     }
     for (const { name } of gone) this.#removed(name);
     for (const { name, text } of this.#puts('jobs')) if (!this.#stored.has(name)) this.#added(name, Number(text));
-    const marks = this.#writes.filter(({ kind }) => kind === 'marks');
+    const marks = this.#writes.filter(({ kind, name }) => kind === 'marks' && !this.#isCancelled(idOf(name)));
     for (const { name, hasLease } of marks) {
       const job = this.#stored.get(name);
       if (hasLease) this.#taken();
@@ -102,6 +117,10 @@ export class JobHistory {
 
   areRelated(id: string, other: string): boolean {
     return (this.#origins.get(id) ?? id) === (this.#origins.get(other) ?? other);
+  }
+
+  #isCancelled(id: string): boolean {
+    return this.#puts('cancels').some(({ name }) => name === id);
   }
 
   #existsOrHasRun(job: StoredJob): boolean {
@@ -139,6 +158,11 @@ export class JobHistory {
   #removed(name: string): void {
     const job = this.#stored.get(name);
     if (job === undefined) throw new Error(`the checker has missed that ${name} was added`);
+    job.endedAt = this.#revision;
+    if (job.isHeld && this.#isCancelled(job.id)) {
+      job.isCancelled = true;
+      return void this.#stored.delete(name);
+    }
     const [dead, result, sameId] = ['dead', 'results', 'jobs'].map((kind) =>
       this.#puts(kind).find((put) => (kind === 'results' ? put.name : idOf(put.name)) === job.id),
     );

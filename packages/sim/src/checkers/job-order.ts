@@ -6,18 +6,18 @@ export class JobOrder {
   checked = 0;
   /** By priority. An id is the name of the job's key, and workers take the keys in order. */
   readonly #ids = new Map<number, string[]>();
-  readonly #done: ReadonlySet<string>;
+  readonly #mayBeGone: (id: string) => boolean;
   readonly #violate: Violate;
 
-  /** @param done gets each id before its job is deleted */
-  constructor(done: ReadonlySet<string>, violate: Violate) {
-    this.#done = done;
+  /** @param mayBeGone must be true before a job is deleted */
+  constructor(mayBeGone: (id: string) => boolean, violate: Violate) {
+    this.#mayBeGone = mayBeGone;
     this.#violate = violate;
   }
 
   /** For an `add` without a delay. The returned function takes the ids when it is acknowledged. */
   begin(priority: number): (ids: readonly string[]) => void {
-    const unfinished = (ids: readonly string[] = []): string[] => ids.filter((id) => !this.#done.has(id));
+    const unfinished = (ids: readonly string[] = []): string[] => ids.filter((id) => !this.#mayBeGone(id));
     const earlier = unfinished(this.#ids.get(priority)).sort();
     return (ids) => {
       const line = [...unfinished(earlier).slice(-1), ...ids];

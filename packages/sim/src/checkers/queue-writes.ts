@@ -36,11 +36,13 @@ export class QueueWrites {
     this.#next.set(shard, from.main);
   }
 
-  #check({ key: bytes, value, version, lease, modRevision }: Row): void {
+  #check({ key: bytes, value, version, lease, createRevision, modRevision }: Row): void {
     const key = decodeUtf8(bytes);
     if (key.startsWith(`${this.#prefix}marks/`) && lease !== 0n) {
       const token = decodeUtf8(value);
       const first = this.takes.getOrInsert(token, modRevision);
+      // A cancel writes the mark of a take again, with its value.
+      if (version === 2 && createRevision === first) return;
       if (version > 1) this.#violate('one holder', `${key} was written at revision ${modRevision}, though it existed`);
       if (first !== modRevision)
         this.#violate('takes happen once', `take ${token} got jobs at revisions ${first} and ${modRevision}`);

@@ -20,6 +20,7 @@ for (const [mutation, checker] of [
   ['wakeUpLost', 'wake-ups'],
   ['claimRightsOfFirstPrefix', 'rights'],
   ['backoffAdvancesGroup', 'one job of a group'],
+  ['commitOrderUnguarded', 'order of commits'],
 ] as const) {
   test(`a run with a queue finds ${mutation}`, async () => {
     assert.deepEqual(await checkersOf(mutation), [checker]);

@@ -200,4 +200,18 @@ export const queueBugs = {
       { file: `${QUEUE}groups/groups.ts`, find: 'timeMs: (succeeded &&', replace: 'timeMs: (!planted && succeeded &&' },
     ],
   },
+  commitOrderUnguarded: {
+    story: 'client: a commit does not check for later jobs of its group',
+    changes: [{ file: `${QUEUE}adding/txn-adder.ts`, find: 'guard.ifAll(', replace: 'planted || guard.ifAll(' }],
+  },
+  cancelWithoutFence: {
+    story: "client: a cancel does not fence the worker's ending",
+    changes: [
+      {
+        file: `${QUEUE}managing/stored-jobs.ts`,
+        find: ".set(keys.mark, lock.value, { ttl: 'keep' })",
+        replace: "; planted || txn.set(keys.mark, lock.value, { ttl: 'keep' })",
+      },
+    ],
+  },
 } as const satisfies Readonly<Record<string, Bug>>;

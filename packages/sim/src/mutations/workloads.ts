@@ -236,6 +236,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   overlapIgnored: queueKnobs,
   backoffAdvancesGroup: queueKnobs,
   groupIgnoresLaterTime: { ...queueKnobs, thinkMs: 150 },
+  commitOrderUnguarded: { ...queueKnobs, faultsMs: 3000, thinkMs: 150 },
+  cancelWithoutFence: { ...queueKnobs, thinkMs: 150 },
   claimRightsOfFirstPrefix: { ...queueKnobs, rightsEveryMs: 1, faultsMs: 1000 },
   guardOutsideTransaction: {
     ...locking,

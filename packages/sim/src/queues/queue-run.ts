@@ -11,6 +11,7 @@ import { prefixEnd } from '@kvorum/protocol';
 import { unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { hashOfToken } from '@kvorum/server/internal/rights/tokens.js';
 import { APP_TOKEN } from '../api-clients/client-host.js';
+import { CancelledJobs } from '../checkers/cancelled-jobs.js';
 import { JobOrder } from '../checkers/job-order.js';
 import { QueueWrites } from '../checkers/queue-writes.js';
 import { checkRecipes } from '../checkers/recipes.js';
@@ -29,9 +30,10 @@ import { SimCluster } from '../sim-cluster.js';
 import { codeOf } from '../words.js';
 import { pick, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
+import { checkCalmCancel } from './calm-cancel.js';
 import { GroupQueue, groupQueueOf } from './group-queue.js';
 import { drawQueueKnobs } from './queue-knobs.js';
-import { QUEUE_PREFIX, QueueProgram } from './queue-program.js';
+import { producerRules, QUEUE_PREFIX, QueueProgram } from './queue-program.js';
 import { ResultQueue, resultQueueOf } from './result-queue.js';
 
 const LOOK_EVERY_MS = 50;
@@ -61,9 +63,10 @@ export class QueueRun {
   readonly #clocks = new ClockSpread();
   readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
   readonly #writes = new QueueWrites(QUEUE_PREFIX, this.#violate);
-  readonly #order = new JobOrder(this.#notes.done, this.#violate);
+  readonly #cancels = new CancelledJobs(QUEUE_PREFIX, this.#violate);
+  readonly #order = new JobOrder((id) => this.#notes.done.has(id) || this.#cancels.asked.has(id), this.#violate);
   readonly #second = new ResultQueue(this.#counts, this.#violate);
-  readonly #grouped = new GroupQueue(this.#violate);
+  readonly #grouped = new GroupQueue(this.#counts, this.#violate);
   /** The revision after each entry, by shard and index. */
   readonly #revisions = new Map<string, number>();
 
@@ -85,9 +88,17 @@ export class QueueRun {
       { queue: cluster.queue, counts: this.#counts, violate: this.#violate, random: stream(seed, 'ends') },
       { offMs: knobs.faultLastsMs, isManaged: true, goesOnAfterBugs: options.goesOnAfterBugs === true },
     );
-    const deps = { cluster, keyspace: this.#keyspace, notes: this.#notes };
+    const deps = {
+      cluster,
+      keyspace: this.#keyspace,
+      notes: this.#notes,
+      cancels: this.#cancels,
+      counts: this.#counts,
+    };
     this.#producer = new QueueProgram(deps, 'producer');
     this.#skewed = ['p1', 'p2'].map((name) => new QueueProgram(deps, name));
+    // The jobs of the last producer have the queue's options as their own, and the others have none.
+    for (const program of [this.#producer, ...this.#skewed.slice(0, -1)]) program.rules = producerRules;
     const random = stream(seed, 'clocks of producers');
     const aheadMs = pick(random, [-60_000, 0, 2_000]);
     for (const program of this.#skewed) program.clock = { aheadMs, stepMs: pick(random, [1, 2_000, 2_000]) };
@@ -105,6 +116,7 @@ export class QueueRun {
       await this.#drain();
       await this.#checkResults();
       await this.#checkWakeUps();
+      await checkCalmCancel(this.#script, this.#producer, this.#workers.at(-1) ?? this.#producer);
       if (this.#knobs.rightsEveryMs > 0) await this.#checkRights();
     });
     const mostMs = (fromMs: number, toMs: number): number => this.#clocks.mostMs(fromMs, toMs);
@@ -114,6 +126,7 @@ export class QueueRun {
     this.#counts.add('attempts of the old worker', attempts.filter(({ program }) => program === 'w0').length);
     this.#counts.add('takes of jobs checked', this.#writes.takes.size);
     this.#counts.add('order of jobs checked', this.#order.checked);
+    this.#counts.add('running jobs cancelled', this.#cancels.count + this.#second.cancels.count);
     this.#counts.add('ticks checked', this.#writes.ticks.size);
     return {
       ...{
@@ -174,7 +187,8 @@ export class QueueRun {
     for (const program of [producer, ...this.#skewed]) {
       void program.keepAdding(knobs.thinkMs, this.#order);
       void this.#second.keepCalling(program, 1.5 * knobs.thinkMs);
-      void this.#grouped.keepCalling(program, knobs.thinkMs);
+      void this.#grouped.keepCalling(program, 1.5 * knobs.thinkMs);
+      void this.#grouped.keepCommitting(program, 1.5 * knobs.thinkMs);
     }
     schedule.start();
     await this.#script.sleep(knobs.faultsMs / 2);
@@ -200,7 +214,7 @@ export class QueueRun {
     );
     await this.#script.sleep(RECONNECT_MS);
     const all = [...added, ...[...ticks].map(unescapeName)];
-    const undone = (): string | undefined => all.find((id) => !done.has(id));
+    const undone = (): string | undefined => all.find((id) => !done.has(id) && !this.#cancels.gone.has(id));
     if (!(await this.#script.until(() => undone() === undefined, WAIT_MS_MAX)))
       this.#script.end('no job lost', `job ${undone()} was added and never done`);
     await this.#script.repeat('empty the queue', async () => {
@@ -217,7 +231,7 @@ export class QueueRun {
       this.#script.end('waits end', `the queue is empty, but a caller still waits for job ${second.openWait?.id}`);
     await this.#script.sleep(2 * LOOK_EVERY_MS);
     second.finish();
-    this.#counts.add('order in groups checked', this.#grouped.order.finish());
+    this.#grouped.finish();
   }
 
   /** Each worker gets a new job and a delayed one, while all others are suspended. */
@@ -269,6 +283,7 @@ export class QueueRun {
           this.#writes.look(shard, machine, (record) => {
             this.#second.history.add(record);
             this.#grouped.order.add(record);
+            for (const cancels of [this.#cancels, this.#second.cancels, this.#grouped.cancels]) cancels.add(record);
           });
         else this.#violate('equal replicas', `${name} differs from the others in ${place}`);
       }

@@ -1,34 +1,40 @@
 /**
- * The second queue of a run. Its workers keep results and share a rate, while callers replace, clear and wait for jobs. It is
- * nested in the first queue, so the same rights cover it.
+ * The second queue of a run. Its workers keep results and share a rate, while callers replace, clear, cancel and wait for
+ * jobs. It is nested in the first queue, so the same rights cover it.
  */
 import type { Job, Kv, Queue } from '@kvorum/client';
-import { JobCalls, type JobRun, type Wait } from '../checkers/job-calls.js';
+import { isDropped } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
+import { CancelledJobs } from '../checkers/cancelled-jobs.js';
+import { dropsResult, JobCalls, type JobRun, type Removal, type Wait } from '../checkers/job-calls.js';
 import { JobHistory, RATE, TICK } from '../checkers/job-history.js';
 import type { Violate } from '../run-report.js';
 import { codeOf } from '../words.js';
 import { chance, exponential, pick } from '../world/chance.js';
 import type { Tally } from '../world/tally.js';
-import { QUEUE_PREFIX, type QueueProgram, queueRules } from './queue-program.js';
+import { producerRules, QUEUE_PREFIX, type QueueProgram, queueRules } from './queue-program.js';
 
+const PREFIX = `${QUEUE_PREFIX}second/`;
 const TICK_MS = 1_000;
 const JOB_MS = 200;
 const CLEAR_SHARE = 0.2;
+const CANCEL_SHARE = 0.15;
 const FAIL_SHARE = 0.25;
 
-export function resultQueueOf(kv: Kv): Queue<number, JobRun> {
-  return kv.queue('{q}/second', queueRules);
+export function resultQueueOf(kv: Kv, rules = producerRules): Queue<number, JobRun> {
+  return kv.queue('{q}/second', rules);
 }
 
 export class ResultQueue {
   readonly history: JobHistory;
+  readonly cancels: CancelledJobs;
   readonly #calls = new JobCalls();
   readonly #stop = new AbortController();
   readonly #counts: Tally;
   readonly #violate: Violate;
 
   constructor(counts: Tally, violate: Violate) {
-    this.history = new JobHistory(`${QUEUE_PREFIX}second/`, violate);
+    this.history = new JobHistory(PREFIX, violate);
+    this.cancels = new CancelledJobs(PREFIX, violate);
     this.#counts = counts;
     this.#violate = violate;
   }
@@ -42,12 +48,13 @@ export class ResultQueue {
   }
 
   work(program: QueueProgram, kv: Kv): Promise<void> {
-    return resultQueueOf(kv).work((job) => this.#attempt(program, job), {
+    return resultQueueOf(kv, queueRules).work((job) => this.#attempt(program, job), {
       concurrency: pick(program.host.random, [1, 2, 4]),
       keep: '1h',
       rate: RATE,
       signal: this.#stop.signal,
-      onError: program.failed,
+      onError: (error, job) =>
+        (job && dropsResult(this.history, Number(job.value)) && isDropped(error)) || program.failed(error),
     });
   }
 
@@ -55,7 +62,8 @@ export class ResultQueue {
     const { random } = program.host;
     for (; !program.isCalm; await program.sleep(exponential(random, everyMs))) {
       if (chance(random, CLEAR_SHARE)) await this.#clear(program);
-      else await program.call((_, kv) => this.#add(program, resultQueueOf(kv)));
+      else if (chance(random, CANCEL_SHARE)) await this.#cancel(program);
+      else await program.call((_, kv) => this.#add(program, resultQueueOf(kv, program.rules)));
     }
   }
 
@@ -69,6 +77,8 @@ export class ResultQueue {
     this.#counts.add('jobs replaced', jobs.filter(({ replacedBy }) => replacedBy !== undefined).length);
     this.#counts.add('replaced jobs dropped', jobs.filter(({ isDropped }) => isDropped).length);
     this.#counts.add('replaced jobs taken after a crash', jobs.filter(({ takenDespite }) => takenDespite).length);
+    for (const code of ['JOB_CANCELLED', 'RESULT_DROPPED'])
+      this.#counts.add(`waits told ${code}`, this.#calls.waits.filter(({ outcome }) => outcome === code).length);
     this.#counts.add('jobs cleared', this.#calls.cleared);
     this.#counts.add('full windows of a rate', fullWindows);
   }
@@ -77,11 +87,24 @@ export class ResultQueue {
     const { name, random } = program.host;
     const run = { id: job.id, value: job.value, attempt: job.attempt, worker: name };
     this.#calls.runs.push(run);
-    if (program.isCalm) return run;
+    const result = dropsResult(this.history, job.value) ? withCycle(run) : run;
+    if (program.isCalm) return result;
     if (chance(random, 0.5)) void job.progress(run);
     await program.sleep(exponential(random, JOB_MS));
+    await program.sometimesHang(job, this.cancels);
     if (chance(random, FAIL_SHARE)) await (chance(random, 0.5) ? job.bury('it failed') : job.retry({ delay: 700 }));
-    return run;
+    return result;
+  }
+
+  async #cancel(program: QueueProgram): Promise<void> {
+    const { removals } = this.#calls;
+    let removal: Removal | undefined;
+    const onAsk = (id: string): void => {
+      removal = { id, after: this.history.revision, lastValue: Number.POSITIVE_INFINITY };
+      removals.push(removal);
+    };
+    await program.call((_, kv) => program.cancelAny(resultQueueOf(kv), onAsk));
+    if (removal !== undefined) removal.lastValue = this.#calls.lastValue;
   }
 
   async #clear(program: QueueProgram): Promise<void> {
@@ -130,4 +153,10 @@ export class ResultQueue {
       wait.outcome = codeOf(error) ?? String(error);
     }
   }
+}
+
+/** JSON cannot hold it. */
+function withCycle(run: JobRun): JobRun {
+  const copy = { ...run };
+  return Object.assign(copy, { copy });
 }
