@@ -117,9 +117,9 @@ export const parts = {
     isExtra: true,
   },
   groups: {
-    about: '200 groups of jobs, while workers and leaders are killed',
+    about: '200 groups of jobs, while jobs are cancelled, and workers and leaders killed',
     needs: NETWORK,
-    scenarios: ['queue-groups'],
+    scenarios: ['queue-groups', 'queue-cancels'],
     isExtra: true,
   },
   'off-site': {

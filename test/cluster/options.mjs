@@ -24,7 +24,7 @@ ${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${a
   --seed N        victims and pauses (default: random, and printed)
   --megabytes N   the data of the scenarios with keyspaces (default: ${MEGABYTES})
   --minutes N     the length of the soak after its upgrade (default: ${MINUTES})
-  --jobs N        the jobs of queue-kills and queue-groups, or the callers of queue-results
+  --jobs N        the jobs of queue-kills, queue-groups and queue-cancels, or the callers of queue-results
   --away-seconds N  how long the node of dead-node and hung-disk stays away (default: ${AWAY_SECONDS})
   --kills N       how often failover kills the leader (default: ${KILLS})
   --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)

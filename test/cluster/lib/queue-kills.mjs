@@ -3,13 +3,9 @@
  * last release, and two new ones have a rate.
  */
 import assert from 'node:assert/strict';
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { placedShards } from './placement.mjs';
+import { eventsOf, forkWorker } from './queue-workers.mjs';
 import { closeCluster } from './rights.mjs';
 
 const WORKERS = 8;
@@ -27,22 +23,8 @@ export async function requireQueueUnderKills(lab, old, jobs) {
   const queue = kv.queue('jobs');
   const all = [];
   const startWorker = (at) => {
-    const isOld = at < OLD_WORKERS;
-    const library = isOld ? pathToFileURL(old.client).href : '@kvorum/client';
-    const path = join(lab.root, `worker-${all.length}.jsonl`);
-    writeFileSync(path, '');
-    const child = fork(new URL('./queue-worker.mjs', import.meta.url), [
-      JSON.stringify({
-        library,
-        addresses,
-        token,
-        path,
-        concurrency: CONCURRENCY,
-        rate: at >= WORKERS - 2 ? RATE : undefined,
-      }),
-    ]);
-    all.push({ child, path, isOld, ended: once(child, 'exit') });
-    return all.at(-1);
+    const task = { addresses, token, concurrency: CONCURRENCY, rate: at >= WORKERS - 2 ? RATE : undefined };
+    return forkWorker(lab, all, at < OLD_WORKERS ? old : undefined, task);
   };
   const untilCounts = async (isSo) => {
     while (!isSo(await queue.counts())) await sleep(50, undefined, { signal: lab.signal });
@@ -73,16 +55,16 @@ export async function requireQueueUnderKills(lab, old, jobs) {
   }
 }
 
-/** Three nodes with the sharded keyspace `work`, and a user who has only the keys of its queue `jobs`. */
-export async function startQueueCluster(lab) {
+/** Three nodes with the sharded keyspace `work`, and a user who has only the keys of its queue `jobs`, and `prefixes`. */
+export async function startQueueCluster(lab, prefixes = []) {
   const places = await lab.startManaged();
   const addresses = places.map(({ host, ports }) => `${host}:${ports.client}`).join();
-  const { token } = await closeCluster(lab, {
+  const { token, asRoot } = await closeCluster(lab, {
     keyspace: 'work --shards 4',
-    grants: [`readwrite --keyspace work --prefix ${PREFIX}`],
+    grants: [PREFIX, ...prefixes].map((prefix) => `readwrite --keyspace work --prefix ${prefix}`),
   });
   const kv = (await lab.client(undefined, { token, timeoutMs: 60_000 })).keyspace('work');
-  return { addresses, token, kv };
+  return { addresses, token, kv, asRoot };
 }
 
 /** Only the queue's shard has data. */
@@ -127,8 +109,7 @@ function runsOf(workers) {
   const jobs = new Map();
   for (const worker of workers) {
     const last = new Map();
-    for (const line of readFileSync(worker.path, 'utf8').split('\n').slice(0, -1)) {
-      const { event, id, ms, value, attempt } = JSON.parse(line);
+    for (const { event, id, ms, value, attempt } of eventsOf([worker])) {
       if (event === 'began') {
         last.set(id, { worker, value, attempt });
         jobs.set(id, [...(jobs.get(id) ?? []), last.get(id)]);

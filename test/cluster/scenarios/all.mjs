@@ -7,6 +7,7 @@ import { failedNodes } from './failed-node.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { queueClear, queueKills, queueResults } from './large-queue.mjs';
+import { queueCancels } from './queue-cancels.mjs';
 import { queueGroups } from './queue-groups.mjs';
 import { lostZone } from './lost-zone.mjs';
 import { manySessions } from './many-sessions.mjs';
@@ -51,6 +52,7 @@ export const scenarios = [
   lastStreamId,
   queueKills,
   queueGroups,
+  queueCancels,
   queueResults,
   queueClear,
   partition,

@@ -1,13 +1,9 @@
 /** Groups of jobs in a sharded keyspace with rights: under kills, with workers of the last release and this version. */
 import assert from 'node:assert/strict';
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { killLeader, PREFIX, startQueueCluster } from '../lib/queue-kills.mjs';
+import { eventsOf, forkWorker } from '../lib/queue-workers.mjs';
 
 const GROUPS = 200;
 const LARGE_JOBS = 50_000;
@@ -33,15 +29,8 @@ export const queueGroups = {
 
 async function requireOrder(lab, queue, access, largeJobs, old) {
   const all = [];
-  const startWorker = (at) => {
-    const library = at === 0 ? pathToFileURL(old.client).href : '@kvorum/client';
-    const path = join(lab.root, `worker-${all.length}.jsonl`);
-    writeFileSync(path, '');
-    const task = { ...access, library, path, concurrency: 20, slowEvery: 5_000 };
-    const child = fork(new URL('../lib/queue-worker.mjs', import.meta.url), [JSON.stringify(task)]);
-    all.push({ child, path, ended: once(child, 'exit') });
-    return all.at(-1);
-  };
+  const startWorker = (at) =>
+    forkWorker(lab, all, at === 0 ? old : undefined, { ...access, concurrency: 20, slowEvery: 5_000 });
   const untilLeft = async (jobsMax) => {
     const left = ({ waiting, delayed, active }) => waiting + delayed + active;
     while (left(await queue.counts()) > jobsMax) await sleep(250, undefined, { signal: lab.signal });
@@ -75,11 +64,9 @@ async function requireOrder(lab, queue, access, largeJobs, old) {
 
 /** A job begins only after the one before it has succeeded, and no earlier one begins or is held after that. */
 function requireRuns(workers, added) {
-  const lines = workers.flatMap(({ path }) => readFileSync(path, 'utf8').split('\n').slice(0, -1));
-  const events = lines.map((line) => JSON.parse(line)).sort((a, b) => a.ms - b.ms);
   const current = new Map([...added.keys()].map((group) => [group, { value: -1, hasSucceeded: true }]));
   let attempts = 0;
-  for (const { event, id, group, value } of events) {
+  for (const { event, id, group, value } of eventsOf(workers)) {
     const job = current.get(group);
     if (event === 'began') {
       attempts += 1;
