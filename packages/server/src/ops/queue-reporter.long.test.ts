@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { nameAt, shortNameAt } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { keysOf, nameAt, shortNameAt } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { BACKLOG_GROUPS_MAX } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
 import { bytes } from '../forwarding/testing/sharded-rig.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { StartOptions } from '../node/start.js';
@@ -96,6 +97,36 @@ test('a queue shows its states, its age and its pause, and reads 0 when it has e
   await rig.delete('default', [...keys, `${queue}active/1`]);
   await rig.round();
   assert.deepEqual(await rig.values(/queue=/), [0, 0, 0, 0, 0, 0]);
+});
+
+test('more groups than a round reads give no age at first, and then never too low a one', async (t) => {
+  const rig = await Rig.open(t, 1, { queueMetrics: 'default' });
+  await rig.round();
+  const keys = Array.from({ length: BACKLOG_GROUPS_MAX }, (_, at) => `queues/q/groups/m${at}`);
+  while (keys.length > 0) await rig.put('default', keys.splice(0, 2_000), 'head');
+  /** A job that has waited behind the head of its group. Returns its key. */
+  const park = async (group: string, hours: number): Promise<string> => {
+    const position = { timeMs: Math.floor(rig.clock.wallMs()) - hours * 3_600_000, revision: 1, chance: 0, index: 0 };
+    const { parked = '', name } = keysOf('queues/q/', nameAt(position, undefined, group));
+    await rig.put('default', [`queues/q/groups/${group}`], name);
+    await rig.put('default', [parked]);
+    return parked;
+  };
+  /** The ages in hours that the scrapes of five rounds show, without repeats. */
+  const changes = async (): Promise<string[]> => {
+    const hours: string[] = [];
+    for (let ms = 0; ms < 5 * ROUND_MS; ms += 1_000) {
+      await rig.pass(1_000);
+      const [seconds] = await rig.values(/^oldest/);
+      const isReported = (await rig.scrape(/^paused/)).length > 0;
+      if (isReported) hours.push(seconds === undefined ? 'none' : `${Math.floor(seconds / 3_600)}`);
+    }
+    return hours.filter((each, at) => each !== hours[at - 1]);
+  };
+  const [, last] = [await park('a', 1), await park('z', 2)];
+  assert.deepEqual(await changes(), ['none', '2']);
+  await rig.delete('default', [last]);
+  assert.deepEqual(await changes(), ['2', '1']);
 });
 
 test('without the option, there are no samples', async (t) => {

@@ -41,14 +41,20 @@ const freeTexts: Record<string, string> = {
   'GET /position?prefix=#': '200 200 200 200',
   'GET /queues/7/job?id=#': '400 404 404 404',
   'GET /queues/7/job?prefix=#&id=1': '404 404 404 404',
+  'GET /queues/7/jobs?cursor=#&state=dead': '200 200 200 200',
+  'GET /queues/7/jobs?group=#&state=dead': '400 200 200 200',
+  'GET /queues/7/jobs?prefix=#&state=dead': '200 200 200 200',
+  'GET /queues/7/jobs?state=#': '400 400 400 400',
   'GET /queues/7/result?id=#&wait=0': '400 404 404 404',
   'GET /queues/7/result?prefix=#&id=1&wait=0': '404 404 404 404',
+  'GET /queues/7?group=#': '400 200 200 200',
   'GET /queues/7?prefix=#': '200 200 200 200',
   'GET /recover?keyspace=#': '400 404 404 404',
   'POST /compact?cursor=#': '400 400 400 400',
   'POST /keyspaces/7?maxBytes=#': '400 400 400 400',
   'POST /keyspaces/7?splitAt=#': '400 400 400 400',
   'POST /leases?key=#&ttl=1h': '400 200 200 200',
+  'POST /queues/7/clear?group=#&state=dead': '400 200 200 200',
   'POST /queues/7/clear?prefix=#&state=dead': '200 200 200 200',
   'POST /queues/7/clear?state=#': '400 400 400 400',
   'POST /queues/7/jobs?group=#': '400 200 200 200',
@@ -127,7 +133,7 @@ test('free text is taken literally, or refused', async (t) => {
   for (const request of Object.keys(freeTexts)) {
     const statuses = [];
     for (const text of TEXTS) {
-      const body = request.includes('/jobs') ? '1' : undefined;
+      const body = request.startsWith('POST /queues/7/jobs') ? '1' : undefined;
       statuses.push((await call(request.replace('#', text), body, 'progress')).status);
     }
     found[request] = statuses.join(' ');

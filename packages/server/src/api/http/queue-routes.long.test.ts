@@ -163,6 +163,7 @@ test('a user reaches only the queues that they have rights for', async (t) => {
     assert.deepEqual([waiting, delayed], [3, 1]);
     for (const [method, rest, expected] of [
       ['GET', 'job?id=a', [401, 403, 200, 200]],
+      ['GET', 'jobs?state=delayed', [401, 403, 200, 200]],
       ['GET', 'result?id=a&wait=50ms', [401, 403, 202, 202]],
       ['POST', 'run-now?id=a', [401, 403, 403, 200]],
       ['DELETE', 'job?id=a', [401, 403, 403, 200]],
