@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
+import { hostname } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { requestBytesMax } from '@kvorum/protocol';
@@ -63,7 +64,8 @@ test('a job has the options of add, and its id keeps a repeated request from add
   );
   assert.equal((await post('id=a%2Fb')).added, false);
   await (await queue.take())?.retry();
-  assert.equal((await post('id=a%2Fb')).added, false, 'a dead letter keeps its id');
+  assert.equal((await post('id=a%2Fb')).added, true, 'a new job takes over the id of a dead letter');
+  await queue.remove('a/b');
   const answers = await Promise.all(Array.from({ length: 50 }, () => post('id=once', '\uFEFF"x"')));
   assert.deepEqual(
     [answers.filter(({ added }) => added === true).length, answers.filter(({ added }) => added === false).length],
@@ -194,6 +196,7 @@ test('a user reaches only the queues that they have rights for', async (t) => {
 test('a job is replaced, run now, read with its progress, and gives its result with all digits', async (t) => {
   const { node, call } = await start(t);
   const json = '{"n": 18446744073709551615}';
+  const worker = JSON.stringify({ host: hostname(), pid: process.pid });
   for (const keyspace of ['default', 'plain', 'sharded']) {
     const queue = node.keyspace(keyspace).prefix('app/').queue('q', { attempts: 1 });
     const at = (route: string) => `/ks/${keyspace}/queues/q/${route}?prefix=app/&id=a%2Fb`;
@@ -222,8 +225,8 @@ test('a job is replaced, run now, read with its progress, and gives its result w
     assert.equal(await result, `{"id":"a/b","done":true,"result":${json}}\n`);
     assert.equal(await read(`${at('result')}&wait=0`), await result);
     assert.equal(
-      active.replace(/"dueAtMs":\d+,/, ''),
-      `{"id":"a/b","state":"active","priority":0,"attemptsMade":1,"progress":{"page":2},"value":${json}}\n`,
+      active.replaceAll(/"(?:dueAtMs|startedAtMs)":\d+,/g, ''),
+      `{"id":"a/b","state":"active","priority":0,"attemptsMade":1,"worker":${worker},"progress":{"page":2},"value":${json}}\n`,
     );
     await call(`POST ${at('jobs')}`, '"nothing"');
     assert.deepEqual(await call(`GET ${at('result')}`), { status: 200, id: 'a/b', done: true });
