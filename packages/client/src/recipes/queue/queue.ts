@@ -172,8 +172,10 @@ export class Queue<T = unknown, Result = unknown> {
   /**
    * Creates or replaces a repeating job. While `work` runs anywhere, each tick adds one job, with the id `NAME@TIME`,
    * unless `overlap` skips it. Missed ticks become one job. The same schedule keeps its next tick, so call this at every
-   * start. That also pulls back a tick that a wrong clock has moved far into the future, with the process warning
-   * `KVORUM_TICK_PULLED_BACK`. The worker whose clock is furthest ahead decides when a tick is due.
+   * start.
+   *
+   * A node's clock decides when a tick is due. If a wrong clock has moved the next tick beyond the second one from now,
+   * workers and this call pull it back, with the process warning `KVORUM_TICK_PULLED_BACK`.
    *
    * With `overlap: 'skip'`, give `work` a `timeLimit`, or one job that hangs stops the schedule.
    * @example

@@ -104,7 +104,7 @@ for (const [schedule, periodMs] of [
   [{ every: '7d' }, 7 * 86_400_000],
   [{ cron: '30 2 * * *' }, 86_400_000],
 ] as const) {
-  test(`${JSON.stringify(schedule)}: repeat pulls back only a tick more than an hour beyond the second`, async (t) => {
+  test(`${JSON.stringify(schedule)}: repeat pulls back only a tick more than 30 s beyond the second`, async (t) => {
     const { node, queue, jobs, work, nextAtMs } = await start(t);
     const warn = t.mock.method(process, 'emitWarning', () => undefined);
     await queue.repeat('r', 'v', schedule);
@@ -114,8 +114,8 @@ for (const [schedule, periodMs] of [
     // The second tick is what a clock sees that is a little slow, just after the first.
     for (const [aheadMs, isKept] of [
       [periodMs, true],
-      [periodMs + 3_600_000, true],
-      [periodMs + 3_600_001, false],
+      [periodMs + 30_000, true],
+      [periodMs + 30_001, false],
       [3_650 * 86_400_000, false],
     ] as const) {
       await node.json.set('queues/q/repeat/r', { ...stored?.json<object>(), nextAtMs: firstMs + aheadMs });

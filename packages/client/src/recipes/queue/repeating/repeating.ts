@@ -8,10 +8,12 @@ import { checkOptions } from '../../../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../../../base/errors.js';
 import { exactJson, parseExactJson } from '../../../base/json-integers.js';
 import type { CallOptions } from '../../../kv/call-options.js';
+import { wallMs } from '../../recipe.js';
 import { nameIn, repeatKey } from '../formats/job-keys.js';
 import { checkId, checkJobOptions, jobOptionNames, type JobOptions } from '../adding/new-job.js';
 import type { QueueCall } from '../formats/queue-prefix.js';
-import { checkSchedule, nextTick, type Schedule } from './schedule.js';
+import { knownNodeTime, readNodeTime } from './node-time.js';
+import { checkSchedule, isTooFarAhead, nextTick, type Schedule } from './schedule.js';
 import { repeatOf, type StoredRepeat } from '../formats/stored-values.js';
 
 /** The options of `repeat`: a schedule, and the options of each job. */
@@ -39,8 +41,6 @@ const repeatNames: ReadonlySet<string> = new Set([...jobOptionNames, 'every', 'c
 const NAME_BYTES_MAX = 256;
 /** Each tick writes the value again, and every worker receives it. */
 const VALUE_BYTES_MAX = 64 * 1024;
-/** A tick that is this far beyond the second one from now is the work of a wrong clock. A slow one is off by less. */
-const AHEAD_MS_MAX = 3_600_000;
 
 export function checkRepeatName(name: string): void {
   checkId(name, 'name', NAME_BYTES_MAX);
@@ -65,30 +65,34 @@ export function newRepeat(json: string, options: RepeatOptions, nowMs: number): 
   return { ...schedule, ...own, nextAtMs: nextTick(schedule, nowMs), value };
 }
 
-/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one, unless it is far too late. */
-export async function storeRepeat(
-  { deps, prefix, deadline }: QueueCall,
-  name: string,
-  wanted: StoredRepeat,
-): Promise<void> {
+/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one, unless it is too far ahead. */
+export async function storeRepeat(call: QueueCall, name: string, wanted: StoredRepeat): Promise<void> {
+  const { deps, prefix, deadline } = call;
   const key = repeatKey(prefix, name);
   for (;;) {
     const row = await deps.kv.get(key, deadline.step());
-    const old = (row && repeatOf(row.text())) ?? wanted;
-    const isSame = old.every === wanted.every && old.cron === wanted.cron && old.timeZone === wanted.timeZone;
-    const isTooLate = isSame && old.nextAtMs > nextTick(wanted, wanted.nextAtMs) + AHEAD_MS_MAX;
-    const text = exactJson({ ...wanted, nextAtMs: (isSame && !isTooLate ? old : wanted).nextAtMs });
+    const old = row && repeatOf(row.text());
+    const isSame = old?.every === wanted.every && old?.cron === wanted.cron && old?.timeZone === wanted.timeZone;
+    const oldMs = isSame ? old?.nextAtMs : undefined;
+    const keptAt = (nowMs: number) => (oldMs === undefined || isTooFarAhead(wanted, oldMs, nowMs) ? undefined : oldMs);
+    // The usual call, at a restart, keeps the tick, and so does not need the node's time.
+    let nextAtMs = keptAt(wallMs(deps));
+    if (nextAtMs === undefined) {
+      const nowMs = knownNodeTime(deps) ?? (await readNodeTime(call));
+      nextAtMs = keptAt(nowMs) ?? nextTick(wanted, nowMs);
+    }
+    const text = exactJson({ ...wanted, nextAtMs });
     if (text === row?.text()) return;
     const txn = deps.kv.txn().if(key, 'modRevision', '=', row?.modRevision ?? 0);
     if (!(await txn.set(key, text).commit(deadline.step())).succeeded) continue;
-    if (isTooLate) warnOfClock(name, old.nextAtMs, wanted.nextAtMs);
+    if (oldMs !== undefined && oldMs !== nextAtMs) warnOfClock(name, oldMs, nextAtMs);
     return;
   }
 }
 
-function warnOfClock(name: string, fromMs: number, toMs: number): void {
+export function warnOfClock(name: string, fromMs: number, toMs: number): void {
   const [from, to] = [fromMs, toMs].map((ms) => new Date(ms).toISOString());
-  const message = `kvorum: the next tick of the repeating job ${JSON.stringify(name)} was at ${from}, too late for its schedule, and is now at ${to}; check the clocks of this machine and of the workers`;
+  const message = `kvorum: the next tick of the repeating job ${JSON.stringify(name)} was at ${from}, too late for its schedule, and is now at ${to}; check the clocks of the nodes, and of programs with kvorum 0.7.0`;
   process.emitWarning(message, { code: 'KVORUM_TICK_PULLED_BACK' });
 }
 

@@ -24,6 +24,8 @@ export type Schedule<Time = Duration> =
     };
 
 const EVERY_MS_MIN = 100;
+/** The clocks of nodes, and of workers of 0.7.0, may differ by this much before a tick counts as too far ahead. */
+const AHEAD_MS_MAX = 30_000;
 const CRON_CHARS_MAX = 1_000;
 const CRON_ADVICE = "write minute, hour, day of the month, month and day of the week, as in '30 2 * * *'";
 
@@ -74,6 +76,17 @@ export function nextTick({ every, cron, timeZone = 'UTC' }: Schedule<number>, no
   if (next === null)
     throw invalidArgument('cron', `cron is ${JSON.stringify(cron)}, which matches no date; ${CRON_ADVICE}`);
   return next.getTime();
+}
+
+/**
+ * Whether a wrong clock has stored this tick: it lies beyond the second tick from now. The second one itself is right,
+ * because a clock that is a little slow sees it just after the first has fired.
+ */
+export function isTooFarAhead(schedule: Schedule<number>, tickMs: number, nowMs: number): boolean {
+  const isAfter = (ms: number): boolean => tickMs > ms + AHEAD_MS_MAX;
+  if (!isAfter(nowMs)) return false;
+  const firstMs = nextTick(schedule, nowMs);
+  return isAfter(firstMs) && isAfter(nextTick(schedule, firstMs));
 }
 
 function checkTimeZone(timeZone: string): void {

@@ -11,6 +11,12 @@
  * loses none.
  *
  * Standbys in the same client need not wait that long: when the winner stops, it tells them, and they compete again.
+ *
+ * A node's clock says when a tick is due (`node-time.ts`). A node with a wrong clock, or a worker of 0.7.0, which goes
+ * by its own, can still store a tick that is too far ahead. Every scheduler checks each tick that it sees, and pulls such
+ * a tick back, by the same compare-and-swap. A worker of 0.7.0 whose clock stays ahead then fires at once, and stores
+ * another such tick. So only the first repair of a key is immediate. A later one waits until the new tick is due, which
+ * allows one in an interval, however many schedulers run.
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../../base/bytes.js';
@@ -21,13 +27,15 @@ import { exactJson } from '../../../base/json-integers.js';
 import type { KeyValue } from '../../../base/key-value.js';
 import { checkedMs } from '../../../kv/call-options.js';
 import { type LiveKeys, liveKeys, type Rows } from '../../live-keys.js';
-import { pause, type RecipeDeps, wallMs } from '../../recipe.js';
+import { pause, type RecipeDeps } from '../../recipe.js';
 import { Deadline } from '../helpers/deadline.js';
 import { keysOf, nameIn, pointerOf } from '../formats/job-keys.js';
 import { type JobSettings, settingsOf } from '../adding/new-job.js';
 import { type QueueCall, queuePrefix, withPrefix } from '../formats/queue-prefix.js';
-import { checkSchedule, nextTick } from './schedule.js';
-import { repeatOf } from '../formats/stored-values.js';
+import { knownNodeTime, readNodeTime, SAME_TIME_MS } from './node-time.js';
+import { warnOfClock } from './repeating.js';
+import { checkSchedule, isTooFarAhead, nextTick, type Schedule } from './schedule.js';
+import { repeatOf, type StoredRepeat } from '../formats/stored-values.js';
 import { type Entry, Timetable } from './timetable.js';
 import { TxnAdder } from '../adding/txn-adder.js';
 
@@ -39,10 +47,15 @@ interface Tick {
   readonly settings: JobSettings;
   /** The next value of the key. */
   readonly following: string;
+  readonly storedAtMs: number;
 }
 
-/** Timers don't notice when the wall clock is set, or the machine is suspended. */
-const SLEEP_MS_MAX = 3_600_000;
+/** Timers don't notice when a wall clock is set, or the machine is suspended. So a scheduler looks at the time this often. */
+const LOOK_EVERY_MS = 20_000;
+/** Timers of Node.js end at once above 24 days. */
+const SLEEP_MS_MAX = 86_400_000;
+/** Checking a cron pattern can take a millisecond, so a round checks only this many ticks. */
+const CHECKS_AT_ONCE = 8;
 const TICKS_AT_ONCE = 32;
 /** A tick is overdue after this time, or half the shortest interval. Both end before the next tick, so none is missed. */
 const OVERDUE_MS = 500;
@@ -64,6 +77,8 @@ export class Ticker {
   #lostAtMs: number | undefined = undefined;
   /** Whether a winner has stopped since this round began, so that losing it is no reason to stand by. */
   #hasWinnerStopped = false;
+  /** The node's time minus the monotonic clock, when all ticks were last checked. */
+  #originMs = 0;
   /** Ends the sleep between two rounds. */
   #change = new Deferred<void>();
 
@@ -100,7 +115,13 @@ export class Ticker {
         const change = new Deferred<void>();
         this.#change = change;
         const sleepMs = live && (await this.#addDue(table, live, deadline));
-        if (sleepMs !== 0) await (sleepMs === undefined ? change.promise : pause(deps, sleepMs, change.promise));
+        if (sleepMs === undefined) await change.promise;
+        else if (sleepMs > 0) {
+          // On a test node, this clock stands still, so a long `advance` needs no step for it.
+          const look = deps.upkeep.schedule(LOOK_EVERY_MS, () => change.resolve());
+          await pause(deps, sleepMs, change.promise);
+          look.cancel();
+        }
       }
     };
     const leave = this.#join();
@@ -139,7 +160,10 @@ export class Ticker {
 
   /** Resolves with the time until the next call is needed. Undefined: only after a change. */
   async #addDue(table: Timetable, live: LiveKeys, deadline: Deadline): Promise<number | undefined> {
-    if (live.history !== this.#deps.history()) return undefined;
+    if (live.history !== this.#deps.history() || table.first(1).length === 0) return undefined;
+    const nowMs = knownNodeTime(this.#deps);
+    if (nowMs === undefined) return withPrefix(this.#deps, this.#name, deadline, readNodeTime).then(() => 0);
+    const isAllChecked = this.#planPullBacks(table, nowMs);
     const size = this.#roundSize;
     const first = table.first(size);
     const ignored = first.filter(
@@ -147,18 +171,18 @@ export class Ticker {
     );
     for (const { key } of ignored) table.set(key, undefined);
     if (ignored.length > 0) return 0;
-    const nowMs = wallMs(this.#deps);
     const sleepMs = this.#sleepMs(table, nowMs);
-    if (sleepMs !== 0) return sleepMs;
+    if (sleepMs !== 0) return isAllChecked ? sleepMs : 1;
     const ticks = first
       .filter(({ dueAtMs }) => dueAtMs <= nowMs)
-      .map((entry) => ({ entry, ...this.#tickOf(entry.row, live, nowMs) }));
+      .map((entry) => ({ entry, ...this.#tickOf(entry, live, nowMs) }));
     const add = async ({ entry, ...tick }: Tick & { readonly entry: Entry }): Promise<boolean> => {
-      const { key, row } = entry;
+      const { key, row, pullBackToMs } = entry;
       const { id, json, settings, following, skipsOverlap } = tick;
       const txn = this.#deps.kv.txn().if(row.key, 'modRevision', '=', row.modRevision);
       const isSkipped =
-        skipsOverlap && (await withPrefix(this.#deps, this.#name, deadline, (call) => overlaps(call, tick)));
+        pullBackToMs !== undefined ||
+        (skipsOverlap && (await withPrefix(this.#deps, this.#name, deadline, (call) => overlaps(call, tick))));
       if (!isSkipped) await this.#adder.add(txn, { id, json }, settings, { deadline });
       if (live.history !== this.#deps.history() || table.get(key) !== entry) return false;
       const { succeeded, results } = await txn
@@ -169,6 +193,7 @@ export class Ticker {
         .commit(deadline.step());
       // So the ticks go on while the watch is behind.
       if (table.get(key) === entry) table.set(key, succeeded ? results[1] : results[0]);
+      if (succeeded && pullBackToMs !== undefined) warnOfClock(tick.name, tick.storedAtMs, pullBackToMs);
       return succeeded;
     };
     // This stays after an error, so that a tick that always fails does not stop those behind it.
@@ -178,6 +203,21 @@ export class Ticker {
     this.#roundSize = wins.includes(false) ? 1 : Math.min(2 * size, TICKS_AT_ONCE);
     this.#lostAtMs = wins.includes(true) || this.#hasWinnerStopped ? undefined : this.#deps.clock.nowMs();
     return 0;
+  }
+
+  /** Checks some of the ticks that have changed. Returns whether none is left. */
+  #planPullBacks(table: Timetable, nowMs: number): boolean {
+    const originMs = nowMs - this.#deps.clock.nowMs();
+    if (Math.abs(originMs - this.#originMs) > SAME_TIME_MS) {
+      this.#originMs = originMs;
+      table.checkAgain();
+    }
+    const entries = table.takeUnchecked(CHECKS_AT_ONCE);
+    for (const entry of entries) {
+      const toMs = pulledBackTick(entry, nowMs);
+      if (toMs !== undefined) table.planPullBack(entry, entry.wasTooFar ? toMs : nowMs, toMs);
+    }
+    return entries.length < CHECKS_AT_ONCE;
   }
 
   /** The time until the next round. Undefined if there are no repeating jobs. */
@@ -192,27 +232,44 @@ export class Ticker {
   }
 
   /** Missed ticks become one job, with the time of the first. */
-  #tickOf(row: KeyValue, { prefix }: LiveKeys, nowMs: number): Tick {
+  #tickOf({ row, pullBackToMs }: Entry, { prefix }: LiveKeys, nowMs: number): Tick {
     const name = unescapeName(row.keyText().slice(prefix.length));
     try {
-      const repeat = repeatOf(row.text());
-      if (repeat === undefined) throw invalidArgument('value', 'its key has no valid value; call repeat() again');
-      const schedule = checkSchedule(
-        repeat.every === undefined ? repeat : { ...repeat, every: checkedMs(repeat.every) },
-      );
+      const { repeat, schedule } = checkedRepeat(row);
       return {
         name,
         skipsOverlap: repeat.overlap === 'skip',
         id: `${name}@${new Date(repeat.nextAtMs).toISOString()}`,
         json: toBytes('value', exactJson(repeat.value)),
         settings: settingsOf({ ...repeat, backoff: checkedMs(repeat.backoff) }),
-        following: exactJson({ ...repeat, nextAtMs: nextTick(schedule, nowMs, repeat.nextAtMs) }),
+        following: exactJson({ ...repeat, nextAtMs: pullBackToMs ?? nextTick(schedule, nowMs, repeat.nextAtMs) }),
+        storedAtMs: repeat.nextAtMs,
       };
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       this.#reported.set(row.keyText(), row.modRevision);
       throw invalidArgument('repeat', `this worker skips the repeating job ${JSON.stringify(name)}: ${error.message}`);
     }
+  }
+}
+
+/** Throws INVALID_ARGUMENT for a key that another program has written wrongly. */
+function checkedRepeat(row: KeyValue): { readonly repeat: StoredRepeat; readonly schedule: Schedule<number> } {
+  const repeat = repeatOf(row.text());
+  if (repeat === undefined) throw invalidArgument('value', 'its key has no valid value; call repeat() again');
+  const schedule = checkSchedule(repeat.every === undefined ? repeat : { ...repeat, every: checkedMs(repeat.every) });
+  return { repeat, schedule };
+}
+
+/** The tick that replaces the stored one. Undefined unless that is too far ahead. */
+function pulledBackTick({ row, dueAtMs }: Entry, nowMs: number): number | undefined {
+  try {
+    const { schedule } = checkedRepeat(row);
+    return isTooFarAhead(schedule, dueAtMs, nowMs) ? nextTick(schedule, nowMs) : undefined;
+  } catch (error) {
+    // An invalid key is reported when it is due.
+    if (error instanceof ClientError) return undefined;
+    throw error;
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * A priority queue of the repeating jobs in a worker's memory, ordered by the time of their next run. With it,
- * `ticker.ts` finds those that are due without looking at all the others.
+ * `ticker.ts` finds those that are due without looking at all the others. It also knows which entries have changed,
+ * so that the ticker checks each tick only once for a wrong clock.
  */
 import type { KeyValue } from '../../../base/key-value.js';
 import { repeatOf } from '../formats/stored-values.js';
@@ -8,8 +9,13 @@ import { repeatOf } from '../formats/stored-values.js';
 export interface Entry {
   readonly key: string;
   readonly row: KeyValue;
+  /** When the ticker must act: at the stored tick, or at the time for pulling that back. */
   readonly dueAtMs: number;
   readonly everyMs: number | undefined;
+  /** Only if the stored tick is too far ahead: the tick that replaces it. */
+  readonly pullBackToMs?: number;
+  /** Whether this or an earlier tick of the key was too far ahead. */
+  readonly wasTooFar: boolean;
 }
 
 const SECOND_MS = 1_000;
@@ -18,6 +24,7 @@ export class Timetable {
   /** How many entries have each `every` below a second. */
   readonly #short = new Map<number, number>();
   readonly #entries = new Map<string, Entry>();
+  readonly #unchecked = new Set<string>();
   /** The earliest is last, where an array is cheap to change. Undefined until it is needed, so a list is sorted once. */
   #sorted: Entry[] | undefined = undefined;
 
@@ -39,15 +46,38 @@ export class Timetable {
   /** Without a row, removes the key. Ignores an old row: the answer to a transaction can be ahead of the watch. */
   set(key: string, row: KeyValue | undefined): void {
     const old = this.#entries.get(key);
+    if (old !== undefined && row !== undefined && row.modRevision <= old.row.modRevision) return;
+    this.#replace(key, row && entryOf(key, row, old?.wasTooFar ?? false));
+    if (row === undefined) this.#unchecked.delete(key);
+    else this.#unchecked.add(key);
+  }
+
+  /** Returns up to `count` entries that have changed since this call last returned them. */
+  takeUnchecked(count: number): Entry[] {
+    const keys = this.#unchecked.values().take(count).toArray();
+    for (const key of keys) this.#unchecked.delete(key);
+    return keys.flatMap((key) => this.#entries.get(key) ?? []);
+  }
+
+  planPullBack(entry: Entry, dueAtMs: number, pullBackToMs: number): void {
+    this.#replace(entry.key, { ...entry, dueAtMs, pullBackToMs, wasTooFar: true });
+  }
+
+  /** After a jump of the time: forgets the planned pull-backs, and makes all entries unchecked. */
+  checkAgain(): void {
+    for (const { key, row, pullBackToMs } of [...this.#entries.values()]) {
+      if (pullBackToMs !== undefined) this.#replace(key, entryOf(key, row, true));
+      this.#unchecked.add(key);
+    }
+  }
+
+  #replace(key: string, entry: Entry | undefined): void {
+    const old = this.#entries.get(key);
     if (old !== undefined) {
-      if (row !== undefined && row.modRevision <= old.row.modRevision) return;
       this.#sorted?.splice(placeOf(old, this.#sorted), 1);
       this.#count(old, -1);
     }
-    if (row === undefined) return void this.#entries.delete(key);
-    const repeat = repeatOf(row.text());
-    // An invalid value is due at once, which reports it.
-    const entry = { key, row, dueAtMs: repeat?.nextAtMs ?? 0, everyMs: repeat?.every };
+    if (entry === undefined) return void this.#entries.delete(key);
     this.#entries.set(key, entry);
     this.#sorted?.splice(placeOf(entry, this.#sorted), 0, entry);
     this.#count(entry, 1);
@@ -59,6 +89,12 @@ export class Timetable {
     if (count === 0) this.#short.delete(everyMs);
     else this.#short.set(everyMs, count);
   }
+}
+
+function entryOf(key: string, row: KeyValue, wasTooFar: boolean): Entry {
+  const repeat = repeatOf(row.text());
+  // An invalid value is due at once, which reports it.
+  return { key, row, dueAtMs: repeat?.nextAtMs ?? 0, everyMs: repeat?.every, wasTooFar };
 }
 
 function isLater(entry: Entry, other: Entry): boolean {
