@@ -18,6 +18,7 @@ import { openClient } from './client/connection.js';
 import { CommandError, wordsOf } from './command-error.js';
 import type { ClientFlags } from './commands/client-flags.js';
 import { showText } from './commands/queue-text.js';
+import { failureReason } from './failure-reason.js';
 import { KeptOutput, openUnlinked } from './job-streams.js';
 import { LockedCommand, suspendSignals } from './lock/locked-command.js';
 import { codeOf } from './lock/process-table.js';
@@ -34,8 +35,9 @@ export interface WorkFlags extends ClientFlags {
   readonly ttl: number;
 }
 
-/** How much of the end of a program's stderr is kept for its job. */
-const TAIL_BYTES = 2_000;
+/** How much of the end of a program's stderr is searched for the reason of a failure, and how much is kept for its job. */
+const TAIL_BYTES = 32_000;
+const KEPT_BYTES = 2_000;
 /** How long stderr and stdout may stay open after the program. A process that has detached keeps them for ever. */
 const LAST_OUTPUT_MS = 500;
 const STILL_OPEN =
@@ -47,9 +49,6 @@ const SAME_SIGNAL_MS = 200;
 const GIVE_BACK_MS = 3_000;
 /** The exit codes after SIGINT and SIGTERM, and after Ctrl-C on Windows. */
 const stoppedCodes: ReadonlySet<number> = new Set([130, 143, 0xc000013a]);
-
-/** What Node.js, Java, Go and Rust print after the cause of a crash: mostly calls. */
-const AFTER_CAUSE = /^(?:\s|\}?$|Node\.js v\d|goroutine \d|\S+\(.*\)$|exit status \d|note: run with )/;
 
 /** Resolves after a signal, when the running jobs have ended. */
 export async function runWorker(
@@ -148,12 +147,16 @@ class Worker {
       throw this.signal.reason;
     });
     // A program that was told to stop may exit with 0 before its work is done.
-    if (job.signal.aborted) throw programError('the worker has lost the job', '');
+    if (job.signal.aborted) throw programError('the worker has lost the job', Buffer.alloc(0), code);
     if (isOverdue)
-      throw programError(`stopped at the time limit of ${showQuantity(this.#flags.timeLimit ?? 0, 'ms')}`, stderr);
+      throw programError(
+        `stopped at the time limit of ${showQuantity(this.#flags.timeLimit ?? 0, 'ms')}`,
+        stderr,
+        code,
+      );
     // systemd signals all processes of a service at once.
     if (how === undefined || (this.signal.aborted && stoppedCodes.has(code))) throw this.signal.reason;
-    if (code !== 0) throw programError(how, stderr);
+    if (code !== 0) throw programError(how, stderr, code);
     if (output?.isOpen === true) this.#say(`job ${showText(job.id)}: ${STILL_OPEN}`);
     return output?.result;
   }
@@ -193,7 +196,7 @@ class Worker {
     await Promise.race([Promise.all([copied, kept?.closed]), sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
     await this.printed;
     const output = kept?.stop();
-    return { code, how: isStopped ? undefined : how, stderr: tail.bytes.toString('utf8'), output, isOverdue };
+    return { code, how: isStopped ? undefined : how, stderr: tail.bytes, output, isOverdue };
   }
 
   #start(job: Job): LockedCommand {
@@ -253,11 +256,10 @@ class Worker {
 }
 
 /** In place of the worker's own stack, the job gets the end of stderr. */
-function programError(how: string, stderr: string): Error {
-  const text = stderr.trim();
-  const lastLine = text.split(/[\r\n]/).findLast((line) => !AFTER_CAUSE.test(line)) ?? '';
-  return Object.assign(new Error(lastLine === '' ? how : `${how}: ${lastLine}`), {
-    stack: text === '' ? undefined : text,
+function programError(how: string, stderr: Buffer, code: number): Error {
+  const reason = failureReason(stderr.toString(), code);
+  return Object.assign(new Error(reason === '' ? how : `${how}: ${reason}`), {
+    stack: stderr.subarray(-KEPT_BYTES).toString().trim() || undefined,
   });
 }
 
