@@ -42,6 +42,24 @@ esac`,
     await worker.printed('\n99999\n100000\nthe cause\n');
   });
 
+  test('a cancelled job gets SIGTERM and then SIGKILL, and the other job goes on', async (t) => {
+    const rig = await setUp(
+      t,
+      `trap 'echo "$KVORUM_JOB_ID got SIGTERM" >&2; ./wait stubborn' TERM; ./wait "$KVORUM_JOB_ID" & wait`,
+    );
+    await rig.queue.addMany(['wrong', 'wanted'], { id: String });
+    const worker = rig.work('--concurrency 2 --ttl 15s -- ./job');
+    const [wrong, wanted] = [await rig.pidOf('wrong'), await rig.pidOf('wanted')];
+    assert.equal(await rig.queue.remove('wrong', { force: true }), true);
+    await rig.counted({ active: 1 });
+    await worker.printed('kvorum: job wrong was cancelled: stopping ./job\n');
+    await worker.printed('wrong got SIGTERM\n');
+    assert.deepEqual([wrong, await rig.pidOf('stubborn'), wanted].map(isRunning), [false, false, true]);
+    rig.write('end');
+    await rig.counted({});
+    assert.doesNotMatch(worker.output(), /failed|wanted/);
+  });
+
   test('if the program cannot start, the jobs keep their attempts, and the worker exits', async (t) => {
     const rig = await setUp(t, '');
     rig.write('no-interpreter', '#!/no/such/python\n');

@@ -146,6 +146,11 @@ export class KvView extends KeyCalls implements Kv {
     hideFromTraces(KvView.prototype, 'withLeadership');
   }
 
+  /** For the command, which runs parts of the queue that have no public method. */
+  static recipeDeps(kv: Kv): RecipeDeps {
+    return (kv as KvView).#recipes;
+  }
+
   /** For adapters: throws INVALID_ARGUMENT if an earlier call of `kv` has shown that its keyspace is a cache. */
   static refuseCache(kv: Kv, recipes: string): void {
     if (#recipes in kv) refuseCache(kv.#recipes, recipes);

@@ -3,51 +3,68 @@ import type { JobInfo, QueueCounts, RepeatingJob } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { storedTexts } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { showJson, showOnOneLine, showOnTerminal } from '../bytes-text.js';
-import { formatTable } from '../output.js';
+import { formatTable, printLines } from '../output.js';
+import type { Terminal } from '../terminal.js';
 
 export interface QueueSummary extends QueueCounts {
   readonly name: string;
   readonly oldestWaitingMs: number;
+  /** The search has met its bound, so an older job may be waiting. */
+  readonly oldestWaitingIsPartial?: true;
   readonly paused: boolean;
 }
 
 const CELL_CHARS = 60;
+const PARTIAL_NOTE = '(>=: the queue has too many groups to read them all; kvorum queue list --max-age reads all)';
 
-export function queueTable(queues: readonly QueueSummary[]): readonly string[] {
-  const rows = queues.map(({ name, waiting, delayed, active, dead, oldestWaitingMs, paused }) => [
-    showText(name),
-    ...[waiting, delayed, active, dead].map(String),
-    waiting === 0 ? '-' : showAge(oldestWaitingMs),
-    paused ? 'yes' : 'no',
-  ]);
-  return formatTable(['QUEUE', 'WAITING', 'DELAYED', 'ACTIVE', 'DEAD', 'OLDEST', 'PAUSED'], rows);
+/** The columns of a table of jobs. One that no job has a value for is left out. */
+const jobColumns: Readonly<Record<string, (job: JobInfo) => string | undefined>> = {
+  JOB: ({ id }) => showText(id),
+  'FORMER ID': ({ formerId }) => formerId && showText(formerId),
+  STATE: ({ state, cancelled }) => (cancelled ? 'cancelled, still running' : state),
+  RUNNING: showRunning,
+  WORKER: showWorker,
+  GROUP: ({ group }) => group && cut(showText(group)),
+  PRIORITY: ({ priority }) => String(priority),
+  TIME: (job) => showTime(job.state === 'dead' ? job.failedAtMs : (job.startedAtMs ?? job.dueAtMs)) ?? '-',
+  VALUE: (job) => cut(showValue(job) ?? '-'),
+  PROGRESS: ({ progress }) => (progress === undefined ? undefined : cut(showJson(progress))),
+  ERROR: ({ error }) => (error ? cut(showText(error.split('\n', 1).join(''))) : undefined),
+};
+
+/** @param result an object, or its JSON */
+export function print(
+  { stdout }: Terminal,
+  { json }: { readonly json?: boolean | undefined },
+  result: object | string,
+  lines: readonly string[],
+): void {
+  printLines(stdout, json === true ? [typeof result === 'string' ? result : showJson(result)] : lines);
 }
 
-/** The time is when a job is due, or when a dead letter failed. */
-export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
-  const hasProgress = jobs.some(({ progress }) => progress !== undefined);
-  const hasGroups = jobs.some(({ group }) => group !== undefined);
-  const rows = jobs.map((job) => [
-    showText(job.id),
-    job.state,
-    ...(hasGroups ? [cut(showText(job.group ?? '-'))] : []),
-    String(job.priority),
-    showTime(job.state === 'dead' ? job.failedAtMs : job.dueAtMs) ?? '-',
-    cut(showValue(job)),
-    ...(hasProgress ? [cut(showProgress(job) ?? '-')] : []),
-    cut(showText((job.error ?? '').split('\n', 1).join(''))),
-  ]);
-  return formatTable(
-    [
-      'JOB',
-      'STATE',
-      ...(hasGroups ? ['GROUP'] : []),
-      'PRIORITY',
-      'TIME',
-      'VALUE',
-      ...(hasProgress ? ['PROGRESS'] : []),
-      jobs.some(({ error }) => error) ? 'ERROR' : '',
+export function queueTable(queues: readonly QueueSummary[]): readonly string[] {
+  const rows = queues.map(
+    ({ name, waiting, delayed, active, dead, oldestWaitingMs, oldestWaitingIsPartial, paused }) => [
+      showText(name),
+      ...[waiting, delayed, active, dead].map(String),
+      waiting === 0 ? '-' : `${oldestWaitingIsPartial ? '>=' : ''}${showAge(oldestWaitingMs)}`,
+      paused ? 'yes' : 'no',
     ],
+  );
+  const table = formatTable(['QUEUE', 'WAITING', 'DELAYED', 'ACTIVE', 'DEAD', 'OLDEST', 'PAUSED'], rows);
+  return queues.some((queue) => queue.waiting > 0 && queue.oldestWaitingIsPartial) ? [...table, PARTIAL_NOTE] : table;
+}
+
+/** The time is when a job is due, when an active one started, or when a dead letter failed. */
+export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
+  const columns = Object.entries(jobColumns).filter(([name, show]) =>
+    jobs.length === 0
+      ? ['JOB', 'STATE', 'PRIORITY', 'TIME', 'VALUE'].includes(name)
+      : jobs.some((job) => show(job) !== undefined),
+  );
+  const rows = jobs.map((job) => columns.map(([name, show]) => show(job) ?? (name === 'ERROR' ? '' : '-')));
+  return formatTable(
+    columns.map(([name]) => name),
     rows,
   );
 }
@@ -64,8 +81,12 @@ export function repeatingTable(repeating: readonly RepeatingJob[]): readonly str
 }
 
 export function jobLines(job: JobInfo): readonly string[] {
-  const fields = {
+  return fieldLines(job.id, {
+    'former id': job.formerId && showText(job.formerId),
     state: job.state,
+    worker: showWorker(job),
+    started: showTime(job.startedAtMs),
+    'running for': showRunning(job),
     group: job.group && showText(job.group),
     priority: job.priority,
     due: showTime(job.dueAtMs),
@@ -74,25 +95,38 @@ export function jobLines(job: JobInfo): readonly string[] {
     'attempts allowed': job.attempts,
     backoff: job.backoff && showQuantity(job.backoff, 'ms'),
     value: showValue(job),
-    progress: showProgress(job),
+    progress: job.progress === undefined ? undefined : showJson(job.progress),
     error: job.error && showOnTerminal(Buffer.from(job.error)),
     stack: job.stack && showOnTerminal(Buffer.from(job.stack)),
-  };
+  });
+}
+
+/** The fields are escaped already. */
+export function fieldLines(
+  id: string,
+  fields: Readonly<Record<string, string | number | undefined>>,
+): readonly string[] {
   const rows = Object.entries(fields).flatMap(([name, shown]) => (shown === undefined ? [] : [[name, String(shown)]]));
-  return formatTable(['id', showText(job.id)], rows);
+  return formatTable(['id', showText(id)], rows);
 }
 
 /** A job for `--json`. */
 export function jobJson(job: JobInfo): string {
-  return showJson({ ...job, value: null }).replace('"value":null', () => `"value":${showValue(job)}`);
+  return showJson({ ...job, value: null }).replace('"value":null', () => `"value":${showValue(job) ?? 'null'}`);
 }
 
-function showValue(job: JobInfo): string {
-  return showStored(storedTexts.get(job), job.value);
+/** A cancelled job may have no value any more. */
+function showValue(job: JobInfo): string | undefined {
+  return job.value === undefined ? undefined : showStored(storedTexts.get(job), job.value);
 }
 
-function showProgress({ progress }: JobInfo): string | undefined {
-  return progress === undefined ? undefined : showJson(progress);
+function showWorker({ worker }: JobInfo): string | undefined {
+  return worker && `${showText(worker.host)}, process ${worker.pid}`;
+}
+
+/** The start is by the worker's clock, which can be ahead of this one. */
+function showRunning({ startedAtMs }: JobInfo): string | undefined {
+  return startedAtMs === undefined ? undefined : showAge(Math.max(0, Date.now() - startedAtMs));
 }
 
 /** Like `showJson`, but numbers stay as they are stored. Text that is not JSON is its own value. */

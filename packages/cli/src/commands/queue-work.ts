@@ -20,10 +20,13 @@ Examples:
 
 The command gets the job's JSON on stdin, as it was added, and the variables
 KVORUM_QUEUE, KVORUM_JOB_ID, KVORUM_JOB_GROUP and KVORUM_JOB_ATTEMPT. No shell
-runs it. With exit code 0 the job is done. Otherwise the attempt fails, and the
-end of stderr is the reason; a dead letter has the last 2,000 bytes as its
-stack. If the command cannot start, the job keeps its attempt, and kvorum exits
-with code 2.
+runs it. With exit code 0 the job is done. Otherwise the attempt fails. The
+reason is the exception or the last line in stderr, and kvorum queue show prints
+the last 2,000 bytes as the job's stack. If the command cannot start, the job
+keeps its attempt, and kvorum exits with code 2.
+
+A job has its own attempts and backoff if its producer gave them to add() or to
+kv.queue(). They override --attempts and --backoff.
 
 With --keep, stdout is not printed, but stored for kvorum queue result: JSON as
 it is, other text as a JSON string, both without the last line break. Output
@@ -32,9 +35,10 @@ stderr and a kept stdout are sockets, which Linux cannot open as /dev/stderr
 and /dev/stdout.
 
 The job is held until all processes of the command have ended, except those
-started with setsid. If it is lost, they are stopped as in kvorum lock. At the
-time limit they get SIGTERM, and SIGKILL 10 s later. A command that kvorum has
-stopped never counts as done.
+started with setsid. If it is lost, they are stopped as in kvorum lock. After
+kvorum queue cancel --force they get SIGTERM, and SIGKILL 8% of --ttl later. At
+the time limit they get SIGTERM, and SIGKILL 10 s later. A command that kvorum
+has stopped never counts as done.
 
 After Ctrl-C or SIGTERM, running jobs finish. A second signal sends them
 SIGTERM, and SIGKILL 10 s later or at a third; those jobs keep their attempts,
@@ -57,8 +61,12 @@ export function workCommand(terminal: Terminal): Command {
       'attempts of all workers with this flag, such as 100/1m (default: no limit)',
       readRate,
     )
-    .addOption(limitOption('--attempts <n>', 'attempts until a job is a dead letter (default: 5)'))
-    .option('--backoff <duration>', 'delay after a failed attempt (default: 1s, doubling up to 5m)', readDelayText)
+    .addOption(limitOption('--attempts <n>', 'attempts of jobs that were added without their own (default: 5)'))
+    .option(
+      '--backoff <duration>',
+      'delay after a failed attempt, for jobs that were added without their own (default: 1s, doubling up to 5m)',
+      readDelayText,
+    )
     .option('--keep <duration>', "store stdout as the job's result for this time (default: print it)", readTtlText)
     .option('--time-limit <duration>', 'stop an attempt after this time, and fail it (default: no limit)', readTime)
     .addOption(

@@ -73,7 +73,8 @@ test('remove cancels one job, and tells a running one from a missing one', async
   assert.equal(await ok('queue cancel q b --json'), '{"id":"b"}\n');
   for (const [id, err] of Object.entries({
     a: 'kvorum: the queue "q" has no job with the id "a"\n',
-    running: 'kvorum: a worker holds the job "running"\n  Try again when its attempt has ended.\n',
+    running:
+      'kvorum: a worker holds the job "running"\n  To cancel the running job, add --force. Otherwise try again when its attempt has ended.\n',
   }))
     assert.deepEqual(await kvorum(`queue remove q ${id}`), { code: 1, out: '', err });
   await queue.add('second', { id: 'running', replace: true });

@@ -1,24 +1,20 @@
 /** `kvorum queue`: shows and manages job queues. */
-import { type AddOneOptions, type JobState, type Kv, type Queue } from '@kvorum/client';
+import { type AddOneOptions, type Kv } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import { KvView } from '@kvorum/client/internal/kv-view.js';
 import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
 import { JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
-import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
-import { searchQueues } from '@kvorum/client/internal/recipes/queue/reading/queue-search.js';
+import { jobStates } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { requestBytesMax } from '@kvorum/protocol';
-import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
 import { showJson } from '../bytes-text.js';
-import { explainFailure } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
 import { CommandError, usageError } from '../command-error.js';
 import { confirmName } from '../confirm-name.js';
 import { readInput } from '../input.js';
-import { printLine, printLines, printPaced } from '../output.js';
+import { printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import {
   addDataFlags,
@@ -31,15 +27,23 @@ import {
   readTtl,
   readTtlText,
 } from './client-flags.js';
-import { resultOf } from './queue-result.js';
+import { endedJob, resultOf } from './queue-result.js';
+import {
+  findQueues,
+  hintAtDenial,
+  JOBS_SHOWN,
+  printJobs,
+  printQueue,
+  type ShowFlags,
+  summaryOf,
+} from './queue-show.js';
 import {
   compactJson,
   jobJson,
   jobLines,
-  jobTable,
+  print,
   type QueueSummary,
   queueTable,
-  repeatingTable,
   showStored,
   showText,
 } from './queue-text.js';
@@ -47,11 +51,6 @@ import { workCommand } from './queue-work.js';
 
 interface QueueFlags extends ClientFlags {
   readonly prefix?: string;
-}
-
-interface ShowFlags extends QueueFlags {
-  readonly state?: JobState;
-  readonly limit?: number;
 }
 
 const EXAMPLES = `
@@ -62,8 +61,6 @@ Examples:
   kvorum queue show emails --state dead
   kvorum queue retry emails --all`;
 
-const JOBS_SHOWN = 5;
-const KEYS_PER_REQUEST = 200;
 const QUEUES_AT_ONCE = 16;
 
 export function queueCommand(terminal: Terminal): Command {
@@ -94,15 +91,18 @@ function listCommand(terminal: Terminal): Command {
     .alias('ls')
     .summary('count the jobs of queues, and show how long the oldest has waited')
     .argument('[names...]', 'only these queues (default: all that are not empty)')
-    .option('--max-age <duration>', 'exit code 1 if a job has waited longer than this, such as 5m', readTtl)
+    .option(
+      '--max-age <duration>',
+      'exit code 1 if a job has waited longer than this, such as 5m; reads all groups',
+      readTtl,
+    )
     .addHelpText('after', '\nExamples:\n  kvorum queue list\n  kvorum queue list emails --max-age 5m')
     .action((given: readonly string[], flags: QueueFlags & { readonly maxAge?: number }) =>
       withKv(terminal, flags, async (kv) => {
         const names = given.length > 0 ? [...given] : await findQueues(kv).catch(hintAtDenial);
         const queues: QueueSummary[] = [];
-        while (names.length > 0) {
-          queues.push(...(await Promise.all(names.splice(0, QUEUES_AT_ONCE).map((name) => summaryOf(kv, name)))));
-        }
+        const read = (name: string) => summaryOf(kv, name, { readsAllGroups: flags.maxAge !== undefined });
+        while (names.length > 0) queues.push(...(await Promise.all(names.splice(0, QUEUES_AT_ONCE).map(read))));
         const none = `no queues${inKeyspace(flags)}; those below kv.prefix() need --prefix`;
         print(terminal, flags, { queues }, queues.length === 0 ? [none] : queueTable(queues));
         const { maxAge = Number.POSITIVE_INFINITY } = flags;
@@ -113,7 +113,7 @@ function listCommand(terminal: Terminal): Command {
           `jobs have waited longer than ${showQuantity(maxAge, 'ms')} in: ${late.join(', ')}`,
           {
             code: 'JOBS_TOO_OLD',
-            hint: 'Check that the queue is not paused, and that enough workers run.',
+            hint: 'Check that the queue is not paused, that enough workers run, and that no group waits behind a job that hangs or is in a backoff.',
           },
         );
       }),
@@ -122,23 +122,26 @@ function listCommand(terminal: Terminal): Command {
 
 function showCommand(terminal: Terminal): Command {
   return namedCommand('show', 'show a queue with its first jobs and its repeating jobs, or one job')
-    .argument('[id]', 'show only this job, with its whole value and error')
+    .argument('[id]', 'show only this job, with its whole value and error, its worker, or its result')
+    .option('--group <name>', 'count and list only the jobs of this group')
     .addOption(
       new Option('--state <state>', 'list only the jobs in this state; with --json, one per line').choices(jobStates),
     )
     .addOption(limitOption('--limit <n>', `jobs of each state (default: ${JOBS_SHOWN}; with --state: all)`))
     .addHelpText('after', '\nExamples:\n  kvorum queue show emails\n  kvorum queue show emails --state dead --json')
-    .action((name: string, id: string | undefined, flags: ShowFlags) => {
-      const { state, limit } = flags;
-      if (id !== undefined && (state ?? limit) !== undefined)
-        throw usageError('the id of a job cannot be combined with --state or --limit');
+    .action((name: string, id: string | undefined, flags: QueueFlags & ShowFlags) => {
+      const { state, group, limit } = flags;
+      if (id !== undefined && (state ?? group ?? limit) !== undefined)
+        throw usageError('the id of a job cannot be combined with --state, --group or --limit');
       return withKv(terminal, flags, async (kv) => {
         const queue = kv.queue(name);
         if (state !== undefined) return printJobs(terminal, flags, queue, state);
-        if (id === undefined) return printQueue(terminal, flags, queue, await summaryOf(kv, name));
+        if (id === undefined) return printQueue(terminal, flags, kv, name);
         const job = await queue.get(id);
-        if (job === undefined) throw notFound('job', name, id, flags);
-        print(terminal, flags, jobJson(job), jobLines(job));
+        if (job !== undefined) return print(terminal, flags, jobJson(job), jobLines(job));
+        const ended = await endedJob(kv, name, id);
+        if (ended === undefined) throw notFound('job', name, id, flags);
+        print(terminal, flags, ended.json, ended.lines);
       });
     });
 }
@@ -146,7 +149,7 @@ function showCommand(terminal: Terminal): Command {
 function addCommand(terminal: Terminal): Command {
   return namedCommand('add', 'add a job and print its id')
     .argument('<value>', 'the job as JSON, or "-" to read it from stdin')
-    .option('--id <id>', 'add nothing while a job or dead letter has this id')
+    .option('--id <id>', 'add nothing while an unfinished job has this id')
     .option('--group <name>', 'such as a tenant; jobs of one group run one at a time, in order')
     .option('--replace', 'replace the job with this --id; if that is running, add one with a new id')
     .option('--delay <duration>', 'time until workers get the job, such as 10m', readDelayText)
@@ -164,7 +167,7 @@ function addCommand(terminal: Terminal): Command {
       const options = { id: flags.id, group, replace, delay, priority, attempts, backoff, onDuplicate };
       const id = await withKv(terminal, flags, (kv) => kv.queue(name).add(value, options));
       print(terminal, flags, { id, added }, [showText(id)]);
-      if (!added && flags.json !== true) printLine(terminal.stderr, '(not added: a job or dead letter has this id)');
+      if (!added && flags.json !== true) printLine(terminal.stderr, '(not added: an unfinished job has this id)');
       if (replace === true && id !== flags.id && flags.json !== true)
         printLine(terminal.stderr, '(added as another job: a worker holds the one with this id)');
     });
@@ -173,7 +176,7 @@ function addCommand(terminal: Terminal): Command {
 function resultCommand(terminal: Terminal): Command {
   return namedCommand('result', 'wait for the end of a job, and print its result as JSON')
     .description(
-      'Waits for a job, and prints the result that a worker with --keep has stored, as JSON. Exit code 1 if the job is a dead letter, has no stored result, or has not ended in time.',
+      'Waits for a job, and prints the result that a worker with --keep has stored, as JSON. Exit code 1 if the job is a dead letter, was cancelled, has no stored result, or has not ended in time. The error RESULT_DROPPED means that the job is done, but its result could not be stored.',
     )
     .argument('<id>', 'id of the job')
     .option('--wait <duration>', 'give up after this time, such as 5m or 0 (default: no limit)', readDelay)
@@ -200,18 +203,27 @@ function runNowCommand(terminal: Terminal): Command {
 function removeCommand(terminal: Terminal): Command {
   return namedCommand('remove', 'cancel one job, or delete one dead letter')
     .alias('cancel')
-    .description('Deletes one job or dead letter, for good. Exit code 1 if there is none, or if a worker holds it.')
+    .description(
+      'Deletes one job or dead letter, for good. Exit code 1 if there is none, or if it is running and --force is missing.',
+    )
     .argument('<id>', 'id of the job')
-    .addHelpText('after', '\nExample:\n  kvorum queue remove emails welcome-ann')
-    .action((name: string, id: string, flags: QueueFlags) =>
+    .option('--force', 'also cancel a running job: its worker is told to stop it, and it does not run again')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum queue remove emails welcome-ann\n  kvorum queue cancel videos intro --force',
+    )
+    .action((name: string, id: string, flags: QueueFlags & { readonly force?: true }) =>
       withKv(terminal, flags, async (kv) => {
         const queue = kv.queue(name);
-        const removal = await queue.tryRemove(id);
-        if (removal === 'removed') return print(terminal, flags, { id }, [`job ${showText(id)} removed`]);
+        const removal = await queue.tryRemove(id, { force: flags.force });
+        if (removal === 'removed')
+          return print(terminal, flags, { id }, [
+            `job ${showText(id)} removed${flags.force ? '; if it was running, its worker is told to stop it' : ''}`,
+          ]);
         if (removal === 'missing') throw notFound('job', name, id, flags);
         const mayHaveHappened = removal === 'partly';
         const message = `a worker holds the job ${showJson(id)}${mayHaveHappened ? ', but the other job for this id was deleted' : ''}`;
-        const hint = `${mayHaveHappened ? 'For the running one, try' : 'Try'} again when its attempt has ended.`;
+        const hint = 'To cancel the running job, add --force. Otherwise try again when its attempt has ended.';
         throw new CommandError('failed', message, { code: 'JOB_ACTIVE', hint, fields: { mayHaveHappened } });
       }),
     );
@@ -223,20 +235,26 @@ function clearCommand(terminal: Terminal): Command {
       'Deletes all jobs in one state, for good. Asks you to type the name of the queue first. Running jobs, jobs that are added meanwhile, and schedules stay.',
     )
     .addOption(new Option('--state <state>', 'which jobs').choices(clearStates).makeOptionMandatory())
+    .option('--group <name>', 'only the jobs of this group')
     .option('-y, --yes', 'do not ask; for scripts')
     .addHelpText('after', '\nExample:\n  kvorum queue clear emails --state waiting')
-    .action((name: string, flags: QueueFlags & { readonly state: ClearState; readonly yes?: true }) =>
-      withKv(terminal, flags, async (kv) => {
-        const { state, yes, json } = flags;
-        const queue = kv.queue(name);
-        if (yes !== true) {
-          const [shown, hint] = [showText(name), 'In a script, add --yes.'];
-          const warning = `This deletes all ${state} jobs (now ${(await queue.counts())[state]}) of the queue ${shown}${inKeyspace(flags)} for good.`;
-          await confirmName(terminal, { name: shown, isJson: json === true, warning, undone: 'deleted', hint });
-        }
-        const deleted = await queue.clear(state);
-        print(terminal, flags, { deleted }, [`${state} jobs deleted: ${deleted}`]);
-      }),
+    .action(
+      (
+        name: string,
+        flags: QueueFlags & { readonly state: ClearState; readonly group?: string; readonly yes?: true },
+      ) =>
+        withKv(terminal, flags, async (kv) => {
+          const { state, group, yes, json } = flags;
+          const queue = kv.queue(name);
+          if (yes !== true) {
+            const [shown, hint] = [showText(name), 'In a script, add --yes.'];
+            const ofGroup = group === undefined ? '' : `of the group ${showJson(group)} `;
+            const warning = `This deletes all ${state} jobs (now ${(await queue.counts({ group }))[state]}) ${ofGroup}of the queue ${shown}${inKeyspace(flags)} for good.`;
+            await confirmName(terminal, { name: shown, isJson: json === true, warning, undone: 'deleted', hint });
+          }
+          const deleted = await queue.clear(state, { group });
+          print(terminal, flags, { deleted }, [`${state} jobs deleted: ${deleted}`]);
+        }),
     );
 }
 
@@ -296,77 +314,6 @@ function namedCommand(name: string, summary: string): Command {
 
 function withKv<T>(terminal: Terminal, flags: QueueFlags, run: (kv: Kv) => Promise<T>): Promise<T> {
   return withClient(terminal, flags, (client) => run(client.prefix(flags.prefix ?? '')));
-}
-
-/** @param result an object, or its JSON */
-function print({ stdout }: Terminal, { json }: QueueFlags, result: object | string, lines: readonly string[]): void {
-  printLines(stdout, json === true ? [typeof result === 'string' ? result : showJson(result)] : lines);
-}
-
-async function findQueues(kv: Kv): Promise<string[]> {
-  const folder = Buffer.from(recipeFolders.queue);
-  let hasAddedTags = false;
-  const list = async (start: Uint8Array, limit: number): Promise<Uint8Array[]> => {
-    const rows = await kv.list({ prefix: folder, start, limit, keysOnly: true }).toArray();
-    // Only a list of several slots has no revision. There, the client puts braces around each name.
-    hasAddedTags ||= rows[0]?.revision === 0;
-    return rows.map(({ key }) => key);
-  };
-  const isFlat = (prefix: Uint8Array): Promise<boolean> => KvView.isFlat(kv, prefix);
-  const names = new Set<string>();
-  for await (const page of searchQueues({ folder, pageKeys: KEYS_PER_REQUEST, list, isFlat }))
-    for (const name of page) names.add(hasAddedTags ? untaggedName(name) : name);
-  return [...names].sort();
-}
-
-function hintAtDenial(cause: unknown): never {
-  const error = explainFailure(cause);
-  if (!(error instanceof CommandError) || error.code !== 'PERMISSION_DENIED') throw error;
-  const { exit, message, code, fields } = error;
-  throw new CommandError(exit, message, {
-    code,
-    fields,
-    cause,
-    hint: 'Add the names of the queues that you may read, or --prefix.',
-  });
-}
-
-async function summaryOf(kv: Kv, name: string): Promise<QueueSummary> {
-  const queue = kv.queue(name);
-  const [counts, oldestWaitingMs, paused] = await Promise.all([
-    queue.counts(),
-    queue.oldestWaitingMs(),
-    queue.isPaused(),
-  ]);
-  return { name, ...counts, oldestWaitingMs, paused };
-}
-
-async function printQueue(terminal: Terminal, flags: ShowFlags, queue: Queue, summary: QueueSummary): Promise<void> {
-  const pages = await Promise.all(jobStates.map((state) => queue.list(state, { limit: flags.limit ?? JOBS_SHOWN })));
-  const jobs = pages.flatMap((page) => page.jobs);
-  const repeating = await queue.repeating();
-  const json = `${showJson(summary).slice(0, -1)},"jobs":[${jobs.map(jobJson).join()}],"repeating":${showJson(repeating)}}`;
-  print(terminal, flags, json, [
-    ...queueTable([summary]),
-    ...(jobs.length === 0 ? [] : ['', ...jobTable(jobs)]),
-    ...(pages.some(({ cursor }) => cursor !== undefined) ? ['(there are more jobs; list them with --state)'] : []),
-    ...(repeating.length === 0 ? [] : ['', ...repeatingTable(repeating)]),
-  ]);
-}
-
-async function printJobs({ stdout, stderr }: Terminal, flags: ShowFlags, queue: Queue, state: JobState): Promise<void> {
-  let left = flags.limit ?? Number.POSITIVE_INFINITY;
-  let cursor: string | undefined;
-  do {
-    const page = await queue.list(state, { cursor, limit: Math.min(left, PAGE_JOBS_MAX) });
-    const lines =
-      flags.json === true ? page.jobs.map(jobJson) : jobTable(page.jobs).slice(cursor === undefined ? 0 : 1);
-    for (const line of lines) await printPaced(stdout, `${line}\n`);
-    left -= page.jobs.length;
-    ({ cursor } = page);
-  } while (cursor !== undefined && left > 0);
-  if (cursor !== undefined && flags.json !== true)
-    printLine(stderr, `(there are more jobs than --limit ${flags.limit})`);
 }
 
 function notFound(what: string, name: string, id: string, flags: QueueFlags): CommandError {

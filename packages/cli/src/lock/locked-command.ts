@@ -144,7 +144,8 @@ export class LockedCommand {
     const { held, ttlMs } = this.#options;
     const reason: unknown = held.signal.reason;
     const loss = reason instanceof ClientError ? losses[reason.code] : undefined;
-    const threat = isDenial(reason) ? `cannot be renewed (${reason.message})` : 'is about to expire';
+    let threat = isDenial(reason) ? `cannot be renewed (${reason.message})` : 'is about to expire';
+    if (reason instanceof ClientError && reason.code === 'JOB_CANCELLED') threat = 'was cancelled';
     this.#report(`${this.#name} ${loss ?? threat}: stopping ${this.#program}`);
     // The first process has succeeded, but the work that it left running is cut short.
     if (this.#code === exitCodes.ok.code) this.#code = exitCodes.failed.code;

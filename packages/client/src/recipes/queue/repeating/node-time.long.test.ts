@@ -20,13 +20,13 @@ async function withClocks(t: TestContext) {
   const rig = await setUp(t);
   const { kv, queue } = rig;
   const warn = t.mock.method(process, 'emitWarning', () => undefined);
-  const { wallMs } = SteppedClock.prototype;
+  const wallMs: (this: SteppedClock) => number = Reflect.get(SteppedClock.prototype, 'wallMs');
   /** How far the clocks of the client and of the node are ahead. */
   const ahead = { client: 0, node: 0 };
-  let clientClock: SteppedClock | undefined;
+  const clocks: SteppedClock[] = [];
   t.mock.method(SteppedClock.prototype, 'wallMs', function (this: SteppedClock) {
-    clientClock ??= this;
-    return wallMs.call(this) + (this === clientClock ? ahead.client : ahead.node);
+    if (clocks.length === 0) clocks.push(this);
+    return wallMs.call(this) + (this === clocks[0] ? ahead.client : ahead.node);
   });
   // This call reads the client's clock before it fails, and before the node can read its own.
   await assert.rejects(queue.repeat('r', 0, { cron: '0 0 31 2 *' }), { code: 'INVALID_ARGUMENT' });
@@ -36,7 +36,7 @@ async function withClocks(t: TestContext) {
     ...rig,
     ahead,
     warn,
-    nowMs: () => wallMs.call(clientClock),
+    nowMs: () => wallMs.call(clocks[0] ?? assert.fail()),
     nextAtMs: async () => (await stored()).nextAtMs,
     storeTick: async (nextAtMs: number) => kv.json.set(KEY, { ...(await stored()), nextAtMs }),
     ticks: async () => (await queue.counts()).waiting,
