@@ -55,20 +55,21 @@ function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>)
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
 }
 
-/** Whether its operations and bytes are within the default limits, with those of nested transactions. */
+/** Whether its comparisons, operations and bytes are within the default limits, with those of nested transactions. */
 export function fitsEveryNode(txn: Init<WireTxn>): boolean {
-  let bytes = 0;
+  let [bytes, comparisons] = [0, 0];
   // A server counts a prefix as the start and the end of a range.
   const add = (fields: ByteFields = {}): void => void (bytes += bytesOf(fields) + (fields.prefix?.length ?? 0) + 1);
   const operationsIn = ({ compares = [], success = [], failure = [] }: Init<WireTxn>): number[] => {
     for (const compare of compares) add(compare);
+    comparisons += compares.length;
     return [success, failure].map((steps) => {
       for (const step of steps) add(step.get ?? step.set ?? step.delete ?? step.increment);
       const nested = steps.flatMap((step) => (step.txn === undefined ? [] : operationsIn(step.txn)));
       return nested.reduce((sum, count) => sum + count, steps.length);
     });
   };
-  return Math.max(...operationsIn(txn)) <= txnOperationsMax && bytes <= requestBytesMax;
+  return Math.max(...operationsIn(txn), comparisons) <= txnOperationsMax && bytes <= requestBytesMax;
 }
 
 type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'end']?: Uint8Array | undefined };

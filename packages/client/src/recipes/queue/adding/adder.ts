@@ -38,16 +38,9 @@ import { AddCall } from './add-call.js';
 import { Batcher, chunksOf, Line, type Size } from '../helpers/batches.js';
 import type { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
+import { renameLetter } from '../managing/dead-letter.js';
 import { IdOrder } from './id-order.js';
-import {
-  type IdState,
-  type NamedJob,
-  planJobs,
-  readFreeId,
-  readIds,
-  REPLACE_OPERATIONS,
-  splitForChains,
-} from './job-ids.js';
+import { type IdState, type NamedJob, planJobs, readIds, REPLACE_OPERATIONS, splitForChains } from './job-ids.js';
 import { type JobKeys, keysOf, nameAt, orderName, orderNameAt, PRIORITY_MS, shortNameAt } from '../formats/job-keys.js';
 import { checkGroupJob, type JobSettings, type NewJob, tooLarge } from './new-job.js';
 import { type End, firstOrderName, ORDER_TTL_MS, readEnd, removeOrderKeys } from './order-keys.js';
@@ -332,13 +325,13 @@ async function readFreeIds(call: QueueCall<ProducerDeps>, jobs: readonly PlacedJ
   for (;;) {
     const open = jobs.filter((job) => !job.call.isOver);
     const states = await readIds(call, open);
-    const dead = Map.groupBy(
-      open.filter(({ id = '' }) => states.get(id)?.isDead),
-      ({ id = '' }) => id,
-    );
-    const firsts = [...dead].flatMap(([id, [first]]) => (first?.replaces === false ? { ...first, id } : []));
-    if (firsts.length === 0) return states;
-    await Promise.all(firsts.map((job) => readFreeId(call, job.id).catch((error: unknown) => job.call.fail(error))));
+    const renaming = [...Map.groupBy(open, ({ id = '' }) => id)].flatMap(([id, [first]]) => {
+      const { isDead, current } = states.get(id) ?? {};
+      if (!isDead || current === undefined || first?.replaces !== false) return [];
+      return renameLetter(call, current, id).catch((error: unknown) => first.call.fail(error));
+    });
+    if (renaming.length === 0) return states;
+    await Promise.all(renaming);
   }
 }
 

@@ -157,3 +157,20 @@ test('calls for many groups share transactions, and those with one id keep their
   ]);
   assert.equal((await other.get('x'))?.value, 1);
 });
+
+test('the checks for dead letters never push a transaction beyond its limit of comparisons', async (t) => {
+  const { kv, queue } = await start(t);
+  await queue.add('waits', { id: 'a' });
+  const txn = kv.txn();
+  for (let at = 0; at < 127; at += 1) txn.if(`k${at}`, 'version', '=', 0);
+  await queue.addTo(txn, 'duplicate', { id: 'a' });
+  assert.equal((await txn.commit()).succeeded, true);
+});
+
+test('an add and a replace in one batch end, also with the generated id of a dead letter', async (t) => {
+  const { queue } = await start(t);
+  const id = await queue.add('old');
+  await (await next(queue)).bury('down');
+  await Promise.all([queue.add('added', { id }), queue.add('replaced', { id, replace: true })]);
+  assert.deepEqual([(await queue.get(id))?.value, (await queue.deadLetters())[0]?.formerId], ['replaced', id]);
+});

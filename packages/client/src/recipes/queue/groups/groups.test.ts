@@ -278,3 +278,14 @@ test('the stored groups of the fixture keep their meaning', async (t) => {
   await queue.add('b3', { group: 'b%' });
   assert.deepEqual(await drain(queue), ['a2', 'b1', 'a3', 'b2', 'a1', 'b3']);
 });
+
+test('many groups end together, also if a fast clock has placed one of their heads in the future', async (t) => {
+  const { kv, queue } = await start(t);
+  for (let group = 0; group < 9; group += 1) await queue.addMany([1, 2], { group: `g${group}` });
+  const future = `${(Date.now() + 3_600_000).toString(36).padStart(9, '0')}${'0'.repeat(22)}:late%:fast`;
+  await kv.txn().set(`queues/q/jobs/${future}`, '1').set('queues/q/groups/fast', future).commit();
+  const [values, errors] = [[] as unknown[], [] as unknown[]];
+  void queue.work(({ value }) => void values.push(value), { concurrency: 10, onError: (error) => errors.push(error) });
+  await kv.advance(0);
+  assert.deepEqual([values.length, errors], [19, []]);
+});

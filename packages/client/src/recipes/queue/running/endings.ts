@@ -303,7 +303,10 @@ function batchesOf(endings: readonly Ending[]): Batch[] {
   };
   const others: Ending[] = [];
   for (const run of runsOf(endings)) {
-    if (run.length >= RUN_JOBS_MIN) add(run, 'neighbours');
+    // After a fast clock, a group's next job can get a place within the range that the run would delete.
+    const last = run.at(-1)?.hold.keys.job ?? '';
+    const isClear = ({ advance }: Ending): boolean => advance?.next === undefined || advance.next.keys.job > last;
+    if (run.length >= RUN_JOBS_MIN && run.every(isClear)) add(run, 'neighbours');
     else others.push(...run);
   }
   // Results are kept apart from the endings that may use the reserve.
