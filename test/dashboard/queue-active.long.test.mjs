@@ -46,8 +46,7 @@ test('active jobs show their worker and their time, the longest-running first', 
 });
 
 test('Cancel asks first, stops one job, and shows it until its handler has ended', { skip }, async (t) => {
-  const kv = await keyspace(t, 'stop');
-  const queue = kv.queue('mails', { timeout: '6s' });
+  const queue = (await keyspace(t, 'stop')).queue('mails', { timeout: '6s' });
   await queue.addMany([HTML, 'other'], { id: String });
   const [hung, other] = [await queue.take(), await queue.take()];
   const aborted = new Promise((resolve) => hung.signal.addEventListener('abort', () => resolve(hung.signal.reason)));
@@ -62,8 +61,8 @@ test('Cancel asks first, stops one job, and shows it until its handler has ended
   await pressOf(page, '"<img', 'Cancel');
   await outcome(page, `Cancelled ${HTML} of mails in stop.`);
   await page.getByText('cancelled, but').waitFor();
-  const cancelled = `${HTML} cancelled, but its handler still runs ${runs}`;
-  assert.deepEqual(await textsOf(page), [`${cancelled} "${HTML}"`, `other ${runs} attempt 1 Cancel "other"`]);
+  const cancelled = `${HTML} cancelled, but its handler still runs ${runs} "${HTML}"`;
+  assert.deepEqual(await textsOf(page), [cancelled, `other ${runs} attempt 1 Cancel "other"`]);
   await checkLooks(page, 'queue-cancelled');
   assert.deepEqual([(await aborted).code, other.signal.aborted], ['JOB_CANCELLED', false]);
 
@@ -71,10 +70,9 @@ test('Cancel asks first, stops one job, and shows it until its handler has ended
   await jobs(page).getByText('cancelled', { exact: true }).waitFor();
   await checkLooks(page, 'queue-found-cancelled');
 
-  // The value goes with the history, and the id passes to a new job.
+  // The id passes to a new job.
   await queue.add('new', { id: HTML });
   const next = await queue.take();
-  await kv.compact((await kv.set('last', '')).revision);
   assert.deepEqual(await show(page, 'Active', 'cancelled, but its handler still runs'), [
     cancelled,
     `other ${runs} attempt 1 Cancel "other"`,
@@ -84,6 +82,20 @@ test('Cancel asks first, stops one job, and shows it until its handler has ended
   await page.getByText('cancelled, but').waitFor({ state: 'detached' });
   await untilFigure(page, 'Active', '2');
   await Promise.all([other.done(), next.done()]);
+});
+
+test('a cancelled job is still listed when the history no longer has its value', { skip }, async (t) => {
+  const kv = await keyspace(t, 'compacted');
+  const queue = kv.queue('mails');
+  await queue.add(1, { id: 'hung' });
+  const hung = await queue.take();
+  await queue.remove('hung', { force: true });
+  // The lists of an open page would delay the compaction.
+  const { revision } = await kv.set('last', '');
+  await fetch(`http://${node.clientAddress}/ks/compacted/compact?revision=${revision}`, { method: 'POST' });
+  const page = await open(t, { path: '#queues?keyspace=compacted&queue=mails' });
+  assert.deepEqual(await show(page, 'Active', 'hung'), [`hung cancelled, but its handler still runs ${runs}`]);
+  await hung.done();
 });
 
 for (const group of [undefined, 'ann']) {
