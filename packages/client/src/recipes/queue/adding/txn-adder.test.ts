@@ -174,3 +174,34 @@ test('an add and a replace in one batch end, also with the generated id of a dea
   await Promise.all([queue.add('added', { id }), queue.add('replaced', { id, replace: true })]);
   assert.deepEqual([(await queue.get(id))?.value, (await queue.deadLetters())[0]?.formerId], ['replaced', id]);
 });
+
+for (const replacesBefore of [0, 1, 2]) {
+  test(`an id that stands for its second job at the commit is a duplicate, after ${replacesBefore} earlier replaces`, async (t) => {
+    const { kv, queue } = await start(t);
+    const [txn, duplicates] = [kv.txn(), [] as string[]];
+    await queue.add(0, { id: 'x' });
+    for (const round of [0, 1]) {
+      const prepare = () => queue.addTo(txn, 'late', { id: 'x', onDuplicate: (id) => duplicates.push(id) });
+      const held = await next(queue);
+      if (round === 0 && replacesBefore === 0) await prepare();
+      await queue.add(round + 1, { id: 'x', replace: true });
+      if (round + 1 === replacesBefore) await prepare();
+      await held.retry();
+    }
+    await txn.commit();
+    assert.deepEqual([duplicates, (await drained(queue)).map(({ value }) => value)], [['x'], [2]]);
+  });
+}
+
+test('a job does not inherit the cancel of one that had its id between addTo and the commit', async (t) => {
+  const { kv, queue } = await start(t);
+  const txn = kv.txn();
+  await queue.addTo(txn, 'second', { id: 'x' });
+  await queue.add('first', { id: 'x' });
+  const first = await next(queue);
+  await queue.remove('x', { force: true });
+  await first.done();
+  await txn.commit();
+  await drained(queue);
+  await assert.rejects(queue.result('x'), { code: 'JOB_NOT_FOUND' });
+});

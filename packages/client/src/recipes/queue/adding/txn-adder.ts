@@ -9,8 +9,8 @@
  *
  * - A group runs in the order of the commits, so no parked job of the group may lie behind the new one. A commit that
  *   loses twice puts its job ahead of the clock, by as long as it has tried. So a distant producer gets past near ones.
- * - A job that is dead by now is no duplicate, so the id's job must not have changed. Only the first try checks that, or
- *   a busy id could hold up the commit for ever.
+ * - The id's job must not have changed: by now it may be dead, have left a notice, or have a successor (`chains.ts`). Only
+ *   the first try checks that, or a busy id could hold up the commit for ever.
  */
 import type { Closer } from '../../../base/closer.js';
 import { invalidArgument } from '../../../base/errors.js';
@@ -21,7 +21,7 @@ import { Batcher } from '../helpers/batches.js';
 import { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
 import { readFreeId, readId } from './job-ids.js';
-import { CHANCE_STEP, type JobKeys, keysOf, nameAt, parkedPrefix, timeIn } from '../formats/job-keys.js';
+import { CHANCE_STEP, chainKey, type JobKeys, keysOf, nameAt, parkedPrefix, timeIn } from '../formats/job-keys.js';
 import { checkGroupJob, type JobSettings, type NewJob } from './new-job.js';
 import { type End, ORDER_TTL_MS, readEnd } from './order-keys.js';
 import { type ProducerDeps, type QueueCall, withPrefix } from '../formats/queue-prefix.js';
@@ -107,6 +107,8 @@ export class TxnAdder {
     if (state !== undefined && renewals === 0) {
       guard.if(keys.pointer ?? '', 'modRevision', '<', state.revision + 1);
       if (state.current !== undefined) guard.if(state.current.dead, 'version', '=', 0);
+      for (const key of [keys.link, keys.notice, chainKey(end.prefix, keys.id)])
+        guard.if(key, 'modRevision', '<', end.revision + 1);
     }
     const renew = (options: CallOptions): Promise<Part> => {
       const next = { ...job, known: keys, renewals: renewals + 1, sinceMs: job.sinceMs ?? deps.clock.nowMs() };
