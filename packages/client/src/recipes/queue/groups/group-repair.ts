@@ -9,6 +9,7 @@ import type { Scheduled } from '../../../base/deps.js';
 import { isTransient } from '../../../base/error-kinds.js';
 import { ClientError, isDenial } from '../../../base/errors.js';
 import { throwFirstError } from '../../../kv/many.js';
+import { readsOfTestNodes } from '../../own-key.js';
 import { needsNewRead, type RecipeDeps } from '../../recipe.js';
 import { chunksOf } from '../helpers/batches.js';
 import { Deadline } from '../helpers/deadline.js';
@@ -42,17 +43,23 @@ export class GroupRepair {
   /** Checks whenever that is due, until it is cancelled. A check that has begun goes on. */
   start(onError: (error: unknown) => void): Scheduled {
     const { clock, upkeep, random } = this.#deps;
-    let timer: Scheduled;
+    let timer: Scheduled | undefined;
     const checkIfDue = (): void => {
+      timer?.cancel();
       if (clock.nowMs() >= this.#dueMs) {
         this.#dueMs = clock.nowMs() + CHECK_MS + random.next() * CHECK_JITTER_MS;
         if (!this.#isChecking) this.#check().catch((error: unknown) => canWait(error) || onError(error));
       }
-      // On a test node this clock stands still, so an idle worker does not slow down `advance`.
+      // On a test node this clock stands still, so an idle worker does not slow down `advance`. Each `advance` begins with a check.
       timer = upkeep.schedule(Math.ceil(this.#dueMs - clock.nowMs()), checkIfDue);
     };
     checkIfDue();
-    return { cancel: () => timer.cancel() };
+    readsOfTestNodes.get(clock)?.add(checkIfDue);
+    const cancel = (): void => {
+      timer?.cancel();
+      readsOfTestNodes.get(clock)?.delete(checkIfDue);
+    };
+    return { cancel };
   }
 
   #check(): Promise<void> {

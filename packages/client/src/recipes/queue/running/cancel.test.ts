@@ -116,3 +116,16 @@ test('active jobs are listed by their start, and force must be a boolean', async
   );
   await assert.rejects(queue.remove('a', { force: 'no' as never }), { code: 'INVALID_ARGUMENT', field: 'force' });
 });
+
+test('on a test node, a worker that was idle all along goes on with a group whose cancelled job has crashed', async (t) => {
+  const { kv, queue } = await start(t);
+  const [id = ''] = await queue.addMany(['hangs', 'next'], { group: 'g' });
+  const [view, runs] = [kv.prefix(''), [] as unknown[]];
+  await next(view.queue('q', { timeout: '1s' }));
+  void queue.work(({ value }) => runs.push(value));
+  await queue.remove(id, force);
+  await view.close({ timeoutMs: 0 });
+  await kv.advance('1m');
+  await kv.advance(0);
+  assert.deepEqual(runs, ['next']);
+});
