@@ -17,8 +17,8 @@ interface Cancel {
 }
 
 const NOTICE = '%N';
-/** A handler that has not been told yet may write these keys. They have its lease. */
-const ofAttempt: ReadonlySet<string> = new Set(['progress', 'look']);
+/** Other keys can have a cancelled job's name: those of its handler, and those of a new job with its generated id. */
+const ofJob: ReadonlySet<string> = new Set(['jobs', 'marks', 'tries', 'uncounted', 'options', 'dead', 'oversized']);
 
 /** The id, as keys spell it, and the code of the error, if the key `KIND/NAME` tells waiters why a job has no result. */
 export function noticeIn(kind: string, name: string, text = ''): { id: string; code: string } | undefined {
@@ -64,7 +64,7 @@ export class CancelledJobs {
     const { id } = keysOf(this.#prefix, name);
     const { revision = main } = this.#cancels.get(name) ?? {};
     const isOutcome = kind === 'results' || notice !== undefined;
-    if ((revision < main && !ofAttempt.has(kind)) || (isOutcome && this.#ended.has(unescapeName(notice?.id ?? name))))
+    if ((revision < main && ofJob.has(kind)) || (isOutcome && this.#ended.has(unescapeName(notice?.id ?? name))))
       this.#violate('cancelled jobs end', `${key} was written at revision ${main}, after its job was cancelled`);
     if (kind === 'marks' && row.lease !== 0n) this.#taken.set(id, name);
     if (kind === 'jobs') this.#ended.delete(id);
