@@ -83,6 +83,12 @@ export class QueueModel {
     return job?.end === undefined ? job : undefined;
   }
 
+  /** The manual does not promise for how long the generated id of a dropped job stands for its successor. */
+  promisesAnswerFor(id: string): boolean {
+    const job = this.#owners.get(id);
+    return job?.end !== 'dropped' || !isSecond(job);
+  }
+
   /** The job itself, or the one that has taken its place. */
   standingFor(job: ModelJob | undefined): ModelJob | undefined {
     return job?.end === 'dropped' ? this.#successorOf(job) : job;
@@ -173,7 +179,7 @@ export class QueueModel {
 
   remove(id: string, force: boolean): boolean {
     const owner = this.#owners.get(id);
-    const seconds = this.#chains.get(id)?.filter(isSecond) ?? this.#secondsAfter(owner);
+    const seconds = this.#chains.get(id)?.filter(isSecond) ?? this.#secondsAfter(owner?.end ? undefined : owner);
     const jobs = [owner ?? [], seconds].flat().filter(({ end }) => end === undefined);
     const held = jobs.filter(({ state }) => state === 'active');
     this.delete(jobs.filter((job) => !held.includes(job)));
@@ -190,8 +196,8 @@ export class QueueModel {
   runNow(id: string): boolean {
     const job = this.get(id);
     if (job === undefined || this.stateOf(job) !== 'delayed') return false;
-    const now = placeAt(this.moment(), { priority: job.priority });
-    Object.assign(job, { freeAtMs: this.nowMs, place: job.place[0] > now ? [now, now] : job.place });
+    const place = this.#placeOfMoved(job.priority);
+    Object.assign(job, { freeAtMs: this.nowMs, place: job.place[0] > place[0] ? place : job.place });
     return true;
   }
 
@@ -244,13 +250,18 @@ export class QueueModel {
     return Object.assign(job, { state: 'gone' }, job.end === undefined && { end, kept });
   }
 
-  /** If the change lets a group go on, that group goes to the end of the queue. Jobs of the same millisecond can pass it. */
+  /** If the change lets a group go on, that group goes to the end of the queue. */
   #change(jobs: readonly ModelJob[], change: () => void): void {
     const groups = new Set(jobs.map(({ group }) => group));
     const behind = this.#jobs.filter((job) => groups.has(job.group) && this.#isBehind(job));
     change();
-    const place = [placeAt(this.moment(), {}), placeAt([this.nowMs + 1, 0], {})] as const;
+    const place = this.#placeOfMoved(0);
     for (const job of behind) if (!this.#isBehind(job)) job.place = place;
+  }
+
+  /** The end of the line. Jobs that are added in the same millisecond can pass one that has moved there. */
+  #placeOfMoved(priority: number | undefined): ModelJob['place'] {
+    return [placeAt(this.moment(), { priority }), placeAt([this.nowMs + 1, 0], { priority })];
   }
 
   #secondsAfter(job: ModelJob | undefined): ModelJob[] {

@@ -75,7 +75,8 @@ export class Reader {
   async look(group: string): Promise<void> {
     await this.#compareLists(group);
     const stop = new AbortController();
-    const waiters = [...this.#ids.keys()].map((id) => this.#askForResult(id, stop.signal));
+    const ids = [...this.#ids.keys()].filter((id) => this.#model.promisesAnswerFor(id));
+    const waiters = ids.map((id) => this.#askForResult(id, stop.signal));
     await this.#node.advance(0);
     for (const { id, outcome } of waiters) {
       const [real, job] = [await this.#queue.get(this.realId(id)), this.#model.get(id)];

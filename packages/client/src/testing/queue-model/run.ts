@@ -74,6 +74,7 @@ export class Run {
       else if (model.list('waiting').length > 0) await this.#take(which);
       else break;
     }
+    await this.step({ kind: 'advance', ms: 1_000 });
     await this.step({ kind: 'deleteDeadLetters' });
     await this.step({ kind: 'look', group: 'g' });
     await this.#idleWorker();
