@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvView } from '../../../kv-view.js';
+import { next, start, valuesIn } from '../../../testing/queue-rig.js';
 import { numbers, setUp } from '../../../testing/queue-workers.js';
 import { memoryNode } from '../../../testing/suite-node.js';
 import { tappedClient } from '../../../testing/tapped-client.js';
@@ -117,4 +118,18 @@ test('runNow ends a backoff, and leaves held jobs and dead letters', async (t) =
   assert.deepEqual([job?.attempt, await queue.runNow(id), await queue.runNow('none')], [2, false, false]);
   await job?.bury('no');
   assert.deepEqual([await queue.runNow(id), (await queue.get(id))?.state], [false, 'dead']);
+});
+
+test('clear also deletes a job that becomes the head of its group meanwhile, but none that is added meanwhile', async (t) => {
+  for (let turns = 0; turns < 12; turns += 1) {
+    const { kv, queue } = await start(t);
+    await queue.addMany(['runs', 'moves', 'parked'], { group: 'leaves' });
+    await queue.add('runs', { group: 'stays' });
+    const running = [await next(queue), await next(queue)];
+    const clearing = queue.clear('waiting');
+    await queue.add('new', { group: 'stays' });
+    for (let turn = 0; turn < turns; turn += 1) await kv.get('any');
+    await Promise.all(running.map((job) => job.done()));
+    assert.deepEqual([await clearing, await valuesIn(queue)], [2, ['new']]);
+  }
 });

@@ -47,20 +47,24 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
     };
     const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
       throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
-    let readAt: number | undefined = began;
+    // Parked jobs may have become heads since the call began.
+    let readAt: number | undefined = kind === 'waiting' ? undefined : began;
     for (let from: string | undefined = ''; from !== undefined;) {
+      const before = cleared;
       const [page, revision] = await pageOf(call, kind, group, from, readAt);
-      const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
-      const jobs = old.map(({ name }) => keysOf(call.prefix, name));
+      const jobs = page.flatMap(({ name, modRevision = 0 }) => {
+        const keys = keysOf(call.prefix, name);
+        return modRevision <= began || isMoved(keys, kind) ? keys : [];
+      });
       await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, kind)));
       if (kind !== 'parked') await repairGroups(call, jobs);
       // Newer jobs are passed at one revision, or fast producers could keep this loop from ending.
-      readAt = old.length === 0 ? revision : undefined;
+      readAt = cleared === before ? revision : undefined;
       from = page[PAGE_JOBS - 1]?.name.concat('\0');
     }
   };
   try {
-    // First, or each head would be followed by a job that counts as new.
+    // First, or the deletion of each head would advance its group.
     if (state === 'waiting') await clearPages('parked');
     await clearPages(state);
     return cleared;
@@ -96,7 +100,9 @@ async function deleteJobs(
   const txn = kv.txn();
   for (const keys of jobs) {
     const found = { waiting: keys.job, parked: keys.parked ?? keys.job, delayed: keys.mark, dead: keys.dead }[state];
-    txn.if(found, 'version', '>', 0).if(found, 'modRevision', '<', began + 1);
+    txn.if(found, 'version', '>', 0);
+    if (isMoved(keys, state)) txn.if(keys.pointer ?? found, 'createRevision', '<', began + 1);
+    else txn.if(found, 'modRevision', '<', began + 1);
     if (state === 'waiting') txn.if(keys.mark, 'version', '=', 0);
     if (state === 'delayed') txn.if(keys.job, 'version', '>', 0);
     for (const key of deletedKeys(keys, state)) txn.delete(key);
@@ -104,6 +110,11 @@ async function deleteJobs(
   const { succeeded, cleanUp } = await commitRemoval(kv, txn, jobs, deadline);
   await cleanUp;
   return succeeded;
+}
+
+/** A parked job is written again when it becomes the head, so only its pointer tells when it was added. */
+function isMoved({ group, order }: JobKeys, state: Kind): boolean {
+  return state === 'waiting' && group !== undefined && order === undefined;
 }
 
 function deletedKeys(keys: JobKeys, state: Kind): string[] {

@@ -101,7 +101,7 @@ test('a result that is too large or no JSON is reported, and its callers learn t
   await node.advance('1m');
   const reasons = [...errors, 'the job is done, but its result was not stored: its handler has called job.done()'];
   const expected = ids.map(
-    (id, at) => `RESULT_DROPPED job ${id} needs no second run: ${reasons[at]?.replace('ClientError: ', '')}`,
+    (id, at) => `RESULT_DROPPED ${reasons[at]?.replace('ClientError: ', '')}. Do not add job ${id} again`,
   );
   assert.deepEqual([await early, await messages()], [expected, expected]);
   await node.advance(KEEP);

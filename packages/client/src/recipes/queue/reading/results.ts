@@ -252,7 +252,7 @@ function failed(id: string, dead: KeyValue): ClientError {
 function endedWithout(id: string, notice: KeyValue): ClientError {
   const { code, message }: Partial<Record<string, unknown>> = Object(jsonOrText(notice.text()));
   if (code === 'JOB_CANCELLED') return new ClientError(code, `job ${id} was cancelled while it ran`);
-  return new ClientError('RESULT_DROPPED', `job ${id} needs no second run: ${String(message)}`);
+  return new ClientError('RESULT_DROPPED', `${String(message)}. Do not add job ${id} again`);
 }
 
 function notEnded(id: string): ClientError {
