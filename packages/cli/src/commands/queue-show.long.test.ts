@@ -72,7 +72,7 @@ test('show tells a done job from one without a result, and from one that never e
   assert.deepEqual(await lines('show q kept'), ['id|kept', 'state|done', 'result|{"n":1}']);
   assert.deepEqual(await json('show q kept'), { id: 'kept', state: 'done', result: { n: 1 } });
   assert.deepEqual(await json('show q empty'), { id: 'empty', state: 'done' });
-  assert.match((await lines('show q large')).join(), /^id\|large,state\|done,error\|.*needs no second run/);
+  assert.match((await lines('show q large')).join(), /^id\|large,state\|done,error\|.*Do not add job large again/);
   const { code, err } = await kvorum('result q large --json');
   assert.deepEqual([code, JSON.parse(err).error.code], [1, 'RESULT_DROPPED']);
   assert.deepEqual(await kvorum('show q other'), {
