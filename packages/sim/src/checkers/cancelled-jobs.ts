@@ -17,6 +17,7 @@ interface Cancel {
 }
 
 const NOTICE = '%N';
+const LINK = '%L';
 /** Other keys can have a cancelled job's name: those of its handler, and those of a new job with its generated id. */
 const ofJob: ReadonlySet<string> = new Set(['jobs', 'marks', 'tries', 'uncounted', 'options', 'dead', 'oversized']);
 
@@ -68,6 +69,8 @@ export class CancelledJobs {
       this.#violate('cancelled jobs end', `${key} was written at revision ${main}, after its job was cancelled`);
     if (kind === 'marks' && row.lease !== 0n) this.#taken.set(id, name);
     if (kind === 'jobs') this.#ended.delete(id);
+    // A later `replace` can let the id stand for another job of its chain, whose result it then gets.
+    if (kind === 'ids' && name.startsWith(LINK)) this.#ended.delete(unescapeName(name.slice(LINK.length)));
   }
 
   #cancelled(id: string, revision: number): void {
