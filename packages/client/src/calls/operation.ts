@@ -156,7 +156,7 @@ export interface WriteOperation<Response = unknown> extends OperationBase {
 /** A call for leases. It is not batched. */
 export interface SingleOperation extends OperationBase {
   readonly kind: 'single';
-  /** The lease, which decides the slot. Undefined if the call is about all slots. */
+  /** The lease, which decides the slot, or the slot itself. Undefined if the call is about all slots. */
   readonly target: bigint | undefined;
   readonly path: string;
   readonly encode: (keyspace: string) => Uint8Array;

@@ -1,4 +1,4 @@
-/** Calls for leases. Each has its own message. */
+/** Calls for leases, and transactions that only read. Each has its own message, and is safe to repeat. */
 import { newCall } from '../base/caller-line.js';
 import { newOperation, type SingleOperation } from '../calls/operation.js';
 import { Lane } from '../servers/endpoint.js';

@@ -1,5 +1,6 @@
 /** Sends a transaction, with what the client must know about it: its size, its keys, and its slot. */
-import { type Init, requestBytesCeiling, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
+import { type Init, requestBytesCeiling, requestBytesMax, slotOf, txnOperationsMax } from '@kvorum/protocol';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { TxnResponse, Txn as WireTxn } from '@kvorum/protocol/kvorum/v1/txn.js';
 import { ALLOWED_REQUEST_BYTES } from '../base/bytes.js';
 import { newCall } from '../base/caller-line.js';
@@ -8,6 +9,7 @@ import { spansOf } from '../calls/key-span.js';
 import { newOperation, txnMethod, unsent, type WriteOperation } from '../calls/operation.js';
 import { Lane } from '../servers/endpoint.js';
 import { type CallOptions, timeoutOf } from './call-options.js';
+import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
 
 /** The lowest possible key. */
@@ -37,6 +39,13 @@ export function sendTxn(
     });
     deps.dispatcher.submit(operation, options.signal, level);
   });
+}
+
+/** Without a session, a node answers a transaction that only has reads outside its log. */
+export async function readTxn(deps: VerbDeps, txn: Init<WireTxn>, options: CallOptions): Promise<TxnResponse> {
+  const { path, request, response } = kvMethods.txn;
+  const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, txn });
+  return response.decode(await singleCall(deps, { path, encode, target: BigInt(slotOf(someKeyOf(txn))) }, options));
 }
 
 /** Refuses a transaction that is too large, as the server would, before it is encoded and sent. Returns its size. */

@@ -41,7 +41,7 @@ import { claimMessage, type ClaimOptions, type ClaimResult } from './claims.js';
 import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
-import { firstKey, fitsEveryNode, sendTxn } from './txn-request.js';
+import { firstKey, fitsEveryNode, readTxn, sendTxn } from './txn-request.js';
 import type { VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
@@ -387,6 +387,12 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
       return this.#deps.closer[this.#deps.isStep ? 'finish' : 'write'](() => this.#commitParts(draft, options));
     const answer = ofGuarded(await sendTxn(this.#deps, wireOf(draft), options, levelOf(compares)), guards);
     return resultOf(answer, answer.succeeded ? draft.success : draft.failure);
+  }
+
+  /** For recipes: `commit` for a transaction that only has reads. It takes no entry of the log. */
+  async read(options: CallOptions): Promise<Results> {
+    const answer = await readTxn(this.#deps, { success: this.#success.map(operationOf) }, options);
+    return resultOf(answer, this.#success).results;
   }
 
   /** Sends the transaction again, with new parts, for as long as their guards keep the chosen branch from running. */

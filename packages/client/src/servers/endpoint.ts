@@ -14,7 +14,7 @@ export const Lane = {
   leaderRead: 3,
   /** Writes that can't be batched. */
   singleWrite: 4,
-  /** Calls for leases. They don't queue behind writes, and are safe to repeat. */
+  /** Calls for leases, and the reads of queues' groups. They don't queue behind writes, and are safe to repeat. */
   lease: 5,
   /** Counts and the first pages of lists, of the three kinds of reads. They would delay the gets of a batch. */
   list: 6,

@@ -137,10 +137,13 @@ function txnDeps(
 ): VerbDeps {
   const { request, response } = kvMethods.txn;
   const submit: VerbDeps['dispatcher']['submit'] = (call) => {
-    assert(call.kind === 'write', 'only transactions come here');
-    runTxn(request.decode(call.method.request.encode(call.request)), {
+    assert(call.kind === 'write' || call.kind === 'single', 'only transactions come here');
+    const isRead = call.kind === 'single';
+    runTxn(request.decode(isRead ? call.encode('') : call.method.request.encode(call.request)), {
       execute: (operation, _keyspace, txn) => execute(operation, txn, call.timeoutMs || undefined),
-    }).then((answer) => call.resolve(response.decode(response.encode(answer))), call.reject);
+    })
+      .then((answer) => response.encode(answer))
+      .then((bytes) => (isRead ? call.resolve(bytes) : call.resolve(response.decode(bytes))), call.reject);
   };
   const closer = new Closer({});
   return {

@@ -27,8 +27,9 @@ function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
 }
 
 const key = new Uint8Array([0x61]);
+/** With its comparison, it goes through the log. */
 const reads = {
-  compares: [],
+  compares: [{ key, rangeEnd: undefined, result: 'equal', target: 'version', operand: 0 }],
   success: [{ kind: 'get', key, rangeEnd: undefined, limit: 0, keysOnly: false }],
   failure: [],
 } as const;
@@ -81,7 +82,7 @@ test('the lists of a transaction share one budget for skipping later keys, and n
     for (let n = 0; n < laterKeys; n += 1) apply([encodePut(Buffer.from(`gone/0/${n}`), key)]);
     cost = 0;
     const outcome = { kind: 'transaction', revision, succeeded: true, results } as const;
-    const answer = await kvOver(() => Promise.resolve(outcome), reader).txn({ compares: [], success, failure: [] }, {});
+    const answer = await kvOver(() => Promise.resolve(outcome), reader).txn({ ...reads, success }, {});
     assert.ok(cost < costMax, `cost ${cost}`);
     const found = answer.results.map((result) => result.kind === 'get' && [result.rows.length, result.isMore]);
     assert.deepEqual(

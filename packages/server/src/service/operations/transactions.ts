@@ -1,7 +1,8 @@
-/** The operation `txn`: proposes a transaction, and completes its result with reads of the state. */
+/** The operation `txn`: proposes a transaction, and completes its result with reads of the state. Mere reads need no proposal. */
 import { CompactedError } from '@kvorum/core/kv/errors.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
+import { SUB_END } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import {
   comparesOrEqual,
@@ -14,6 +15,7 @@ import { encodeTransaction, treeBytes } from '@kvorum/core/kv/transaction-codec.
 import { checkMayWait, type Receiver, roomFor } from '../answer-room.js';
 import { claimedKeys, rangesOfClaim } from './claims.js';
 import { withoutHistory } from './key-operations.js';
+import { pinned } from './list-operations.js';
 import { expiryCheck } from './lone-get.js';
 import { checkNumbers, prefersNumber, withNumbers } from './number-compares.js';
 import type { ReadBudget } from '../batch.js';
@@ -61,6 +63,13 @@ export const txn = defineOperation<TxnRequest, TxnResult>({
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);
     checkMayWait(receiver, txn);
+    // The writes of a session can name this transaction as an earlier one, so it must then be in the log.
+    if (options.session === undefined && hasOnlyReads(txn)) {
+      const { pin } = await pinned(service, {}, timeoutMs, () => rangesOf(txn));
+      const results = txn.success.map(() => SUB_END);
+      const outcome = { kind: 'transaction', revision: pin.revision, succeeded: true, results } as const;
+      return Promise.try(() => resultOf(service.reader, txn, outcome, receiver, budget)).finally(() => pin.release());
+    }
     const withoutExpired = expiryCheck(service, txn, timeoutMs);
     const outcome = await service.propose(
       encodeTransaction(txn, stampOf(options.session), service.pool),
@@ -75,6 +84,10 @@ export const txn = defineOperation<TxnRequest, TxnResult>({
     return withoutExpired === undefined ? result : withoutExpired(await result);
   },
 });
+
+function hasOnlyReads({ compares, success, failure }: Txn): boolean {
+  return compares.length + failure.length === 0 && success.length > 0 && success.every(({ kind }) => kind === 'get');
+}
 
 /** Includes both branches, because only the state decides which one runs. */
 export function rangesOf({ compares, success, failure }: Txn | WholeTxn): TouchedRange[] {

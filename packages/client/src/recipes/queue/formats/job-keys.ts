@@ -201,6 +201,10 @@ export function headNameAt(place: Omit<Position, 'chance'>, { name, id, group }:
   return nameAt({ ...place, chance, index: MOVED_INDEX + place.index }, id, group);
 }
 
+export function isAddedAlone(name: string): boolean {
+  return name.startsWith(ALONE, POSITION_DIGITS - ALONE.length);
+}
+
 /** The time in the name that a job had when it was added. */
 export function addedTimeIn(name: string): number | undefined {
   const [, time = '', rest = '', index = ALONE] = ownName.exec(name) ?? [];

@@ -75,3 +75,19 @@ test('a burst of addTo shares one read, keeps its order, and each caller has its
   await Promise.all(txns.reverse().map((txn) => txn.commit()));
   assert.deepEqual(await valuesIn(queue, 'waiting', 1_000), numbers(200));
 });
+
+test('a job in a group takes about one entry of the log, at any concurrency', async (t) => {
+  const { node, queue } = await start(t);
+  const entries = async (): Promise<number> => {
+    const metrics = await (await fetch(`http://${node.clientAddress}/metrics`)).text();
+    return Number(/^kvorum_shard_last_index\{[^}]*shard="1"[^}]*\} (\d+)/m.exec(metrics)?.[1]);
+  };
+  for (const concurrency of [1, 10]) {
+    await Promise.all(numbers(200).map((at) => queue.add(at, { group: `g${at % 40}` })));
+    const [before, stop] = [await entries(), new AbortController()];
+    let done = 0;
+    await queue.work(() => void (++done === 200 && stop.abort()), { concurrency, signal: stop.signal });
+    const perRound = (((await entries()) - before) / 200) * concurrency;
+    assert.ok(perRound >= 1 && perRound <= 1.3, `${perRound} entries for ${concurrency} jobs`);
+  }
+});

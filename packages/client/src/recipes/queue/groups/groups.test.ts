@@ -289,3 +289,13 @@ test('many groups end together, also if a fast clock has placed one of their hea
   await kv.advance(0);
   assert.deepEqual([values.length, errors], [19, []]);
 });
+
+test('a group goes on if its key was written after its head, as by an import', async (t) => {
+  const { kv, queue } = await start(t);
+  for (const group of range(9)) await queue.addMany([1, 2], { group: `g${group}` });
+  for (const row of await kv.list({ prefix: 'queues/q/groups/' }).toArray()) await kv.set(row.key, row.value);
+  const [values, errors] = [[] as unknown[], [] as unknown[]];
+  void queue.work(({ value }) => void values.push(value), { concurrency: 10, onError: (error) => errors.push(error) });
+  await kv.advance(0);
+  assert.deepEqual([values.length, errors, await kv.count()], [18, [], 1]);
+});

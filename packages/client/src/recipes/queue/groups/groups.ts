@@ -30,6 +30,7 @@ import type { Size } from '../helpers/batches.js';
 import {
   groupKey,
   headNameAt,
+  isAddedAlone,
   type JobKeys,
   keysOf,
   parkedPrefix,
@@ -51,7 +52,12 @@ export interface Advance {
   readonly size: Size;
 }
 
-const LISTS_MAX = 6;
+/** A job that is about to leave its group. */
+interface Head {
+  readonly keys: JobKeys;
+  /** A guess of the modRevision of the group's key, which saves a read. If it is wrong, the advance fails. */
+  readonly revision?: number;
+}
 
 /** A position behind the waiting jobs and the parked ones. Most of those have no `order` keys, so one key keeps their latest time. */
 export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> {
@@ -67,48 +73,50 @@ export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> 
 }
 
 /** One for each job. Undefined if its group has another head. */
-export async function readAdvances(call: QueueCall<ProducerDeps>, heads: JobKeys[]): Promise<(Advance | undefined)[]> {
+export async function readAdvances(call: QueueCall<ProducerDeps>, heads: Head[]): Promise<(Advance | undefined)[]> {
   if (heads.length === 0) return [];
-  const { prefix } = call;
-  const groups = heads.map(({ group = '' }) => group);
-  const [states, end] = await Promise.all([readGroups(call, groups), readEnd(call, 0)]);
-  return heads.map(({ name, group = '', job }, index) => {
-    const [named, row] = states[index] ?? [];
+  const { deps, prefix, deadline } = call;
+  const groups = heads.map(({ keys: { group = '' } }) => group);
+  const readKey = ({ revision }: Head, at: number) =>
+    revision === undefined ? deps.kv.get(groupKey(prefix, groups[at] ?? ''), deadline.step()) : undefined;
+  const [rows, end, ...groupKeys] = await Promise.all([
+    firstParked(call, groups),
+    readEnd(call, 0),
+    ...heads.map(readKey),
+  ]);
+  return heads.map(({ keys: { name, group = '', job }, revision }, index) => {
+    const [named, row] = [groupKeys[index], rows[index]];
     if (named !== undefined && named.text() !== name) return undefined;
     const position = { ...end, timeMs: Math.max(end.timeMs, timeIn(name) ?? 0), index };
     const parked = row && keysOf(prefix, row.keyText().slice(queueKey(prefix, 'parked').length));
-    const keys = parked && keysOf(prefix, headNameAt(position, { ...parked, group }));
-    const next = row && parked && keys && { row, keys, order: parked.order };
-    const size = { operations: 5, characters: 9 * (keys?.job ?? job).length + (row?.value.length ?? 0) };
-    return { prefix, group, revision: named?.modRevision ?? 0, next, size };
+    const keys = parked && keysOf(prefix, headNameAt(position, parked));
+    const order = parked && isAddedAlone(parked.name) ? parked.order : undefined;
+    const characters = 9 * (keys?.job ?? job).length + (row?.value.length ?? 0);
+    const size = { operations: order === undefined ? 4 : 5, characters };
+    return {
+      prefix,
+      group,
+      revision: revision ?? named?.modRevision ?? 0,
+      next: row && keys && { row, keys, order },
+      size,
+    };
   });
 }
 
-/**
- * The key and the first parked job of each group. A transaction reads many groups in one request, but goes through the log.
- * So a few groups are listed instead. The reads need no common revision, because the advance compares them.
- */
-async function readGroups({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, groups: readonly string[]) {
-  const states: [named: KeyValue | undefined, first: KeyValue | undefined][] = [];
-  const firstOf = (group: string) => ({ prefix: parkedPrefix(prefix, group), limit: 1 });
-  while (groups.length - states.length > LISTS_MAX) {
-    const some = groups.slice(states.length, states.length + txnOperationsMax / 2);
-    const txn: Txn = kv.txn();
-    for (const group of some) txn.get(groupKey(prefix, group));
-    for (const group of some) txn.list(firstOf(group));
-    const { results } = await txn.commit(deadline.step()).catch(noJobChanged);
-    for (const [at, { rows, more }] of (results.slice(some.length) as TxnRows[]).entries()) {
+async function firstParked({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, groups: readonly string[]) {
+  const firsts: (KeyValue | undefined)[] = [];
+  while (firsts.length < groups.length) {
+    const txn = kv.txn() as TxnBuilder;
+    for (const group of groups.slice(firsts.length, firsts.length + txnOperationsMax))
+      txn.list({ prefix: parkedPrefix(prefix, group), limit: 1 });
+    const results = (await txn.read(deadline.step()).catch(noJobChanged)) as TxnRows[];
+    for (const [at, { rows, more }] of results.entries()) {
       // The answer is full, so the rest is read again. It has room for one job at least.
       if (rows.length === 0 && more && at > 0) break;
-      states.push([results[at] as KeyValue | undefined, rows[0]]);
+      firsts.push(rows[0]);
     }
   }
-  const rest = groups.slice(states.length).map(async (group): Promise<(typeof states)[number]> => {
-    const listing = kv.list({ ...firstOf(group), ...deadline.step() }).toArray();
-    const [named, [first]] = await Promise.all([kv.get(groupKey(prefix, group), deadline.step()), listing]);
-    return [named, first];
-  });
-  return [...states, ...(await Promise.all(rest))];
+  return firsts;
 }
 
 /** Makes the transaction fail if the group has changed since it was read. */

@@ -124,7 +124,8 @@ export class Endings {
   async #readAdvances(heads: readonly Head[]): Promise<void> {
     const { hold } = heads.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
     try {
-      const jobs = heads.map((each) => each.hold.keys);
+      // A job and the key of its group are written together, unless they were imported.
+      const jobs = heads.map(({ hold: { keys, row } }) => ({ keys, revision: row.modRevision }));
       const advances = hold && (await readAdvances(callFor(this.#deps, hold), jobs));
       for (const [at, { resolve }] of heads.entries()) resolve(advances?.[at]);
     } catch (error) {
@@ -184,7 +185,7 @@ export class Endings {
   /** Whether the ending may have failed because a job was added to its group, or removed. */
   async #hasNewAdvance(ending: Ending): Promise<boolean> {
     const { hold, advance: before } = ending;
-    const [advance] = await readAdvances(callFor(this.#deps, hold), [hold.keys]);
+    const [advance] = await readAdvances(callFor(this.#deps, hold), [{ keys: hold.keys }]);
     ending.advance = advance;
     return advance?.revision !== before?.revision || advance?.next?.row.keyText() !== before?.next?.row.keyText();
   }
@@ -352,7 +353,7 @@ function sizeOf(ending: Ending, state: State): Size {
   // To delete it, or to compare it.
   const forLink = deletesLink(ending) || isSuccess !== true ? 1 : 0;
   // One is for the `order` key.
-  const forJob = state === 'neighbours' ? 1 : 4;
+  const forJob = (state === 'neighbours' ? 0 : 3) + Number(hold.keys.order !== undefined);
   const forGroup = ending.advance?.size ?? { operations: 0, characters: 0 };
   const own = (deletesJob ? forJob : 0) + forLink + sets.length + deletes.filter((key) => key !== undefined).length;
   const operations = own + forGroup.operations;
