@@ -187,8 +187,7 @@ export async function tidyChain(call: QueueCall<ProducerDeps>, id: string): Prom
     const forgotten = chain.members.filter((member) => !needed.includes(member));
     const latest = forgotten.filter((member) => isDropped(member) && member.id !== id).slice(-COPIES_MAX);
     for (const member of forgotten) {
-      if (member.id === id ? isDropped(member) : latest.includes(member))
-        await copyResult(call, successorOf(chain, member), member);
+      if (member.id === id ? isDropped(member) : latest.includes(member)) await copyResult(call, chain, member);
       if (member.link !== undefined) txn.delete(linkOf(prefix, member.id));
     }
     if (needed.length === 0) txn.delete(key);
@@ -213,9 +212,11 @@ function neededIn(chain: Chain): Member[] {
   });
 }
 
-/** For callers that ask when the chain is gone. The copy expires with the original. */
-async function copyResult(call: QueueCall<ProducerDeps>, from: Member | undefined, to: Member): Promise<void> {
+/** Copies a result or notice, for callers that ask when the chain is gone. The copy expires with the original. */
+async function copyResult(call: QueueCall<ProducerDeps>, chain: Chain, to: Member): Promise<void> {
   const { deps, prefix, deadline } = call;
+  // A cancelled job is no successor, but its notice also counts for the ids that stood for it.
+  const from = successorOf(chain, to) ?? laterThan(chain, to).find((each) => each.id !== chain.id && !isDropped(each));
   for (const keyOf of [resultOf, noticeOf]) {
     const result = from && (await get(call, keyOf(prefix, from.id)));
     if (!result?.ttlMs) continue;
@@ -235,7 +236,11 @@ function isDropped({ link, pointer }: Member): boolean {
 }
 
 function successorOf(chain: Chain, member: Member): Member | undefined {
-  return chain.members.slice(chain.members.indexOf(member) + 1).find((later) => canSucceed(chain, later));
+  return laterThan(chain, member).find((later) => canSucceed(chain, later));
+}
+
+function laterThan({ members }: Chain, member: Member): Member[] {
+  return members.slice(members.indexOf(member) + 1);
 }
 
 /** Any `add` can use the first id again, so its job says nothing about the others. */

@@ -66,7 +66,7 @@ export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined):
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
-/** Whether it is the mark of a cancelled job. Any other mark that is written twice has no token. */
+/** Whether it is the mark of a cancelled job. The only other mark that is written twice is that of a delay, which has no token. */
 export function isCancelled(mark: KeyValue | undefined): boolean {
   return mark !== undefined && mark.version > 1 && /^\d+\.\d/.test(mark.text());
 }

@@ -129,3 +129,19 @@ test('on a test node, a worker that was idle all along goes on with a group whos
   await kv.advance(0);
   assert.deepEqual(runs, ['next']);
 });
+
+for (const cancelled of ['the first id', 'the generated id']) {
+  test(`an id that stands for its second job tells that this was cancelled through ${cancelled}`, async (t) => {
+    const { kv, queue } = await start(t);
+    await queue.add(1, { id: 'a' });
+    const first = await next(queue);
+    const generated = await queue.add(2, { id: 'a', replace: true });
+    await first.retry();
+    const second = await next(queue);
+    assert.equal(await queue.remove(cancelled === 'the generated id' ? generated : 'a', force), true);
+    for (const id of ['a', generated]) assert.equal(await codeOf(queue.result(id)), 'JOB_CANCELLED');
+    await second.done();
+    await kv.advance('1h');
+    assert.equal(await kv.count(), 0);
+  });
+}

@@ -85,8 +85,8 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Aborts when this worker no longer holds the job, at its `timeLimit`, or with JOB_CANCELLED if it was cancelled. If the cluster is unreachable for too long,
-   * it aborts before another worker can take the job.
+   * Aborts when this worker no longer holds the job, at its `timeLimit`, or with JOB_CANCELLED if it was cancelled. If the
+   * cluster is unreachable for too long, it aborts before another worker can take the job.
    */
   get signal(): AbortSignal {
     return this.#parts.hold.signal;
