@@ -170,9 +170,11 @@ export interface Part {
   readonly nested: TxnBuilder;
   /** So many of its last operations are left out if the whole transaction would exceed a limit with them. */
   readonly optional?: number;
+  /** Called if its own comparisons were false. */
   readonly onFailure?: () => void;
-  /** Unless its comparisons hold, nothing of the branch runs. The branch's parts are then renewed, and it is sent again. */
+  /** Unless these comparisons hold, nothing of the branch runs. The commit then renews its parts, and is sent again. */
   readonly guard?: TxnBuilder;
+  /** The parts of a branch are renewed side by side. These calls are made in their order. */
   readonly renew?: ((options: CallOptions) => Promise<Part>) | undefined;
 }
 
@@ -406,7 +408,8 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
         : { ...options, timeoutMs: Math.max(1, Math.ceil(beganMs + limitMs - clock.nowMs())) };
     };
     const renewAll = async (steps: Step[]): Promise<void> => {
-      for (const [at, { renew }] of steps.entries()) if (renew) steps[at] = TxnBuilder.#stepOf(await renew(rest()));
+      const parts = await Promise.all(steps.map(async ({ renew }) => renew?.(rest())));
+      for (const [at, part] of parts.entries()) if (part !== undefined) steps[at] = TxnBuilder.#stepOf(part);
     };
     // Renewed parts need fewer guards, so they may fit.
     if (!fitsEveryNode(wireWith(draft, largestOf)))

@@ -109,14 +109,7 @@ export class QueueModel {
     const holder = added.id === undefined ? undefined : this.get(added.id);
     if (holder !== undefined && holder.state !== 'dead') return false;
     if (holder !== undefined) {
-      // The letter keeps only the millisecond of its place; in a group, that of its adding.
-      const place = [holder.group ? 0 : holder.place[0] - EVENTS_MAX, holder.place[1] + EVENTS_MAX] as const;
-      this.#store({
-        ...holder,
-        id: `#${holder.value} for ${added.value}`,
-        formerId: added.id,
-        place,
-      });
+      this.#store({ ...holder, id: `#${holder.value} for ${added.value}`, formerId: added.id });
       this.#end(holder, 'removed');
     }
     const job = this.#store(this.#newJob(added));

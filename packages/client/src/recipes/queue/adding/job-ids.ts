@@ -21,6 +21,7 @@ import {
   keysOf,
   keysToDelete,
   linkOf,
+  nameWith,
   noticeOf,
   pointerOf,
   POSITION_DIGITS,
@@ -117,8 +118,8 @@ export async function readFreeId(call: QueueCall<ProducerDeps>, id: string): Pro
 }
 
 /**
- * Splits jobs that only fit into one transaction without their chains and notices. Two ids of one chain cannot share one at all. A job
- * that has no room for its chain loses it in `states`; see "The largest jobs" in `README.md`.
+ * Splits jobs that only fit into one transaction without their chains and notices. Two ids of one chain cannot share
+ * one at all. A job that has no room for its chain loses it in `states`; see "The largest jobs" in `README.md`.
  */
 export function splitForChains<Job extends NamedJob & NewJob>(
   deps: ProducerDeps,
@@ -201,7 +202,7 @@ export function planJobs<Job extends NamedJob>(
     if (owner.replaces && chain !== undefined && (old?.isHeld === true || newestIn(chain) !== undefined)) {
       const position = owner.keys.name.slice(0, POSITION_DIGITS);
       const successor = planSuccessor(planning, chain, { ...state, id }, position);
-      plan.written.set(owner, keysOf(prefix, `${position}:${escapeName(successor)}`));
+      plan.written.set(owner, keysOf(prefix, nameWith(position, successor)));
       successors.set(id, successor);
       continue;
     }

@@ -205,3 +205,41 @@ test('a job does not inherit the cancel of one that had its id between addTo and
   await drained(queue);
   await assert.rejects(queue.result('x'), { code: 'JOB_NOT_FOUND' });
 });
+
+test('dead letters that have got other ids keep their order, and can be retried and deleted as they were read', async (t) => {
+  for (const group of [undefined, 'g']) {
+    for (const way of ['retryAll', 'retry', 'delete'] as const) {
+      const { kv, queue } = await start(t);
+      const values = [0, 1, 2, 3];
+      await queue.addMany(values, { group, id: String });
+      for (const _ of values) {
+        await kv.advance('1s');
+        await (await next(queue)).bury('down');
+      }
+      const letters = await queue.deadLetters();
+      await queue.addMany([2, 0], { id: String });
+      await drained(queue);
+      if (way === 'retryAll') await queue.retryAll();
+      else for (const letter of letters) await letter[way]();
+      const ran = (await drained(queue)).map(({ value }) => value);
+      const left = await kv.count({ prefix: 'queues/q/', end: 'queues/q/order/' });
+      assert.deepEqual([ran, left], [way === 'delete' ? [] : values, 0], `${way} in group ${group}`);
+    }
+  }
+});
+
+test('a transaction that is full of jobs can lose races for their group, and then reads once for all of them', async (t) => {
+  const { kv, queue } = await start(t);
+  await queue.add('head', { group: 'g' });
+  const future = `${(Date.now() + 86_400_000).toString(36).padStart(9, '0')}${'z'.repeat(17)}00000`;
+  await kv.set(`queues/q/parked/~g%:${future}:imported`, '"imported"');
+  const [txn, values] = [kv.txn(), Array.from({ length: 41 }, (_, at) => at)];
+  for (const value of values) await queue.addTo(txn, value, { group: 'g' });
+  const before = await kv.set('before', '');
+  // Each of the two reads writes the latest time of the groups.
+  assert.equal((await txn.commit()).revision, before.revision + 3);
+  assert.deepEqual(
+    (await drained(queue)).map(({ value }) => value),
+    ['head', 'imported', ...values],
+  );
+});

@@ -9,6 +9,7 @@
  *
  * - A group runs in the order of the commits, so no parked job of the group may lie behind the new one. A commit that
  *   loses twice puts its job ahead of the clock, by as long as it has tried. So a distant producer gets past near ones.
+ *   If one of those has a faster clock, that can take as long as the clocks differ.
  * - The id's job must not have changed: by now it may be dead, have left a notice, or have a successor (`chains.ts`). Only
  *   the first try checks that, or a busy id could hold up the commit for ever.
  */
@@ -38,7 +39,10 @@ interface Caller {
 /** A job in a transaction. */
 interface Pending extends NewJob {
   readonly settings: JobSettings;
-  readonly isFirst: boolean;
+  /** Undefined without a group. */
+  readonly series: Series | undefined;
+  /** How many jobs of its series come before it. */
+  readonly index: number;
   /** Of the last try. The job keeps its id, and without a group also its place. */
   readonly known?: JobKeys;
   /** How often the commit has read again, and since when. */
@@ -46,8 +50,21 @@ interface Pending extends NewJob {
   readonly sinceMs?: number;
 }
 
-/** For each branch of a transaction: its groups by queue and name, and whether their first job has an id. */
-const groupsOfBranches = new WeakMap<object, Map<string, boolean>>();
+/** The jobs that one branch of a transaction adds to one group. */
+interface Series {
+  readonly firstHasId: boolean;
+  length: number;
+  /** Of its first job. When a commit reads again, the others go directly behind that one. */
+  place?: Promise<Place>;
+}
+
+interface Place extends End {
+  /** The time that the job takes to get past those of other producers, or 0. */
+  readonly aheadMs: number;
+}
+
+/** For each branch of a transaction, by queue and group. */
+const seriesOfBranches = new WeakMap<object, Map<string, Series>>();
 
 export class TxnAdder {
   readonly #deps: ProducerDeps;
@@ -56,7 +73,7 @@ export class TxnAdder {
   readonly #reads = new Map<string, Batcher<WaitingCall<End>>>();
   /** Of the last job. Jobs may have the same time and revision, and keep their order by this. */
   #chance: number | undefined = undefined;
-  /** The latest time that a job has got to go ahead. Those that follow keep their order behind it. */
+  /** The latest time that a job has got to go ahead. Later commits of this client keep their order behind it. */
   #aheadMs = 0;
 
   constructor(deps: ProducerDeps, name: string) {
@@ -71,24 +88,25 @@ export class TxnAdder {
       throw invalidArgument('txn', 'the first argument of addTo() must be from kv.txn()');
     if (group !== undefined) checkGroupJob(job);
     const fill = txn.reserve(this.#deps.keyspace);
-    const isFirst = group !== undefined && this.#isFirstOfGroup(txn, group, job);
-    const part = await this.#partOf({ ...job, settings, isFirst, renewals: 0 }, caller);
+    const series = group === undefined ? undefined : this.#joinSeries(txn, group, job);
+    const index = series === undefined ? 0 : series.length - 1;
+    const part = await this.#partOf({ ...job, settings, series, index, renewals: 0 }, caller);
     fill(part);
     return part.id;
   }
 
   async #partOf(job: Pending, caller: Caller): Promise<Part & { readonly id: string }> {
     const deps = this.#deps;
-    const { id, json, settings, isFirst, known, renewals } = job;
+    const { id, json, settings, series, index, known, renewals } = job;
     const { group, delayMs = 0 } = settings;
-    const aheadMs = group === undefined || renewals < 2 ? 0 : await this.#timeAhead(job, group, caller);
-    const chance = ((this.#chance ?? deps.random.next()) + CHANCE_STEP) % 1;
-    this.#chance = chance;
-    const end = await this.#end(settings, caller);
+    const isFirst = series !== undefined && index === 0;
+    const place = (renewals > 0 && !isFirst ? series?.place : undefined) ?? this.#placeOf(job, caller);
+    if (isFirst) series.place = place;
+    const { aheadMs, ...end } = await place;
     const call = { deps, prefix: end.prefix, deadline: caller.deadline };
     if (id !== undefined) await caller.inTurn?.(id);
     const state = id === undefined ? undefined : await (renewals === 0 ? readId : readFreeId)(call, id);
-    const position = { ...end, timeMs: Math.max(end.timeMs + delayMs, aheadMs), chance, index: 0 };
+    const position = { ...end, timeMs: Math.max(end.timeMs + delayMs, aheadMs), index };
     const name = known !== undefined && group === undefined ? known.name : nameAt(position, known?.id ?? id, group);
     const keys = keysOf(end.prefix, name);
     const [nested, guard] = [deps.kv.txn() as TxnBuilder, deps.kv.txn() as TxnBuilder];
@@ -102,6 +120,8 @@ export class TxnAdder {
     if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
     const stale = [state && keys.result, state?.chain && keys.link, state?.notice].flatMap((key) => key ?? []);
     for (const key of stale) nested.delete(key);
+    // A lost race must not make the transaction too large. The first job of the series has an `order` key with this time.
+    const optional = stale.length + Number(index > 0 && order !== undefined);
     if (group !== undefined && isFirst)
       guard.ifAll([`${keys.parked}\0`, `${parkedPrefix(end.prefix, group)}~`], 'version', '=', 0);
     if (state !== undefined && renewals === 0) {
@@ -115,10 +135,18 @@ export class TxnAdder {
       return this.#partOf(next, { deadline: new Deadline(deps, options), closer: caller.closer });
     };
     const onFailure = (): void => settings.onDuplicate?.(keys.id);
-    return { id: keys.id, nested, optional: stale.length, onFailure, guard, renew: keys.pointer ? renew : undefined };
+    return { id: keys.id, nested, optional, onFailure, guard, renew: keys.pointer ? renew : undefined };
   }
 
-  /** The group's last job can be later than all that `order` keys tell, as after an import. */
+  async #placeOf(job: Pending, caller: Caller): Promise<Place> {
+    const { group } = job.settings;
+    const aheadMs = group === undefined || job.renewals < 2 ? 0 : await this.#timeAhead(job, group, caller);
+    const chance = ((this.#chance ?? this.#deps.random.next()) + CHANCE_STEP) % 1;
+    this.#chance = chance;
+    return { ...(await this.#end(job.settings, caller)), chance, aheadMs };
+  }
+
+  /** Reads the group's last job, because its time can be later than that of any `order` key, as after an import. */
   async #timeAhead({ sinceMs = 0 }: Pending, group: string, { deadline }: Caller): Promise<number> {
     const lastTimeMs = async ({ deps: { kv }, prefix }: QueueCall<ProducerDeps>): Promise<number> => {
       const folder = parkedPrefix(prefix, group);
@@ -153,12 +181,12 @@ export class TxnAdder {
   }
 
   /** A first job with an id may be a duplicate. Those behind it could then be parked in a group without a head. */
-  #isFirstOfGroup({ branch }: TxnBuilder, group: string, { id }: NewJob): boolean {
-    const groups = groupsOfBranches.getOrInsert(branch, new Map());
+  #joinSeries({ branch }: TxnBuilder, group: string, { id }: NewJob): Series {
+    const groups = seriesOfBranches.getOrInsert(branch, new Map());
     const key = JSON.stringify([this.#deps.prefix.prefix('').join(), this.#name, group]);
-    const firstHasId = groups.get(key);
-    if (firstHasId === undefined) groups.set(key, id !== undefined);
-    if (firstHasId !== true) return firstHasId === undefined;
+    const series = groups.getOrInsert(key, { firstHasId: id !== undefined, length: 0 });
+    series.length += 1;
+    if (series.length === 1 || !series.firstHasId) return series;
     const message = `this branch already adds a job with an id to the group ${JSON.stringify(group)}, so it cannot add another; leave out that id, or use a second transaction`;
     throw invalidArgument('group', message);
   }

@@ -187,6 +187,11 @@ export function keysToDelete(keys: JobKeys, states: readonly (StoredState | 'id'
 export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined, group?: string): string {
   const random = randomDigits(chance, CHANCE_DIGITS);
   const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, REVISION_DIGITS)}${random}${digits(index, ALONE.length)}`;
+  return nameWith(position, id, group);
+}
+
+/** @param position the first {@link POSITION_DIGITS} characters of a name */
+export function nameWith(position: string, id: string | undefined, group?: string): string {
   if (group !== undefined) return `${position}:${escapeName(id ?? position)}${SEPARATOR}${escapeName(group)}`;
   return id === undefined ? position : `${position}:${escapeName(id)}`;
 }

@@ -5,7 +5,7 @@
  * A letter returns to its old place. In a group, it is added again at the end instead, under a new name.
  *
  * A letter keeps its id until a new job is added with that id. It then gets a generated one, because whoever deletes or
- * finishes a job also deletes the pointer of its id.
+ * finishes a job also deletes the pointer of its id. It keeps its position, and so its order among the other letters.
  */
 import { keyAfter } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -20,7 +20,7 @@ import { chunksOf, type Size } from '../helpers/batches.js';
 import { findCurrentJob } from '../adding/chains.js';
 import { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
-import { addedTimeIn, type JobKeys, keysOf, nameAt, nameIn } from '../formats/job-keys.js';
+import { type JobKeys, keysOf, nameAt, nameIn, nameWith, pointerOf, POSITION_DIGITS } from '../formats/job-keys.js';
 import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
 import { checkPosition } from './stored-jobs.js';
@@ -83,13 +83,26 @@ export class DeadLetter<T = unknown> {
 
   /** Returns the job to the queue and resets its attempt count. */
   async retry(options: CallOptions = {}): Promise<void> {
-    checkCallOptions(options);
-    await retry({ ...this.#queue, deadline: new Deadline(this.#queue.deps, options) }, this.#letter);
+    await this.#apply(options, retry);
   }
 
   /** Deletes the dead letter. */
   async delete(options: CallOptions = {}): Promise<void> {
-    await change(this.#queue.deps.kv, [this.#letter], deleteWrites, options);
+    await this.#apply(options, ({ deps, deadline }, letter) =>
+      change(deps.kv, [letter], deleteWrites, deadline.step()),
+    );
+  }
+
+  /** Also finds the letter if it has got another id since it was read. */
+  async #apply(options: CallOptions, action: typeof retry): Promise<void> {
+    checkCallOptions(options);
+    const { deps, prefix } = this.#queue;
+    const call = { deps, prefix, deadline: new Deadline(deps, options) };
+    if (await action(call, this.#letter)) return;
+    const position = queueKey(prefix, 'dead', `${this.#letter.keys.name.slice(0, POSITION_DIGITS)}:`);
+    const rows = await deps.kv.list({ prefix: position, ...call.deadline.step() }).toArray();
+    const renamed = lettersIn(rows, prefix).find(({ keys, formerId }) => formerId && keys.group === this.group);
+    if (renamed !== undefined) await action(call, renamed);
   }
 }
 
@@ -115,25 +128,22 @@ export async function retryLetter(call: QueueCall<ProducerDeps>, id: string, pos
   return letter !== undefined && retry(call, letter);
 }
 
-/** Gives a dead letter a generated id, and keeps its time. Does nothing if the letter has changed meanwhile. */
+/** Gives a dead letter a generated id. Does nothing if the letter has changed meanwhile. */
 export async function renameLetter(call: QueueCall<ProducerDeps>, old: JobKeys, formerId: string): Promise<void> {
   const { deps, prefix, deadline } = call;
   const stored = [old.dead, ...movedKinds.map((kind) => old[kind])];
   const [dead, ...others] = await deps.kv.getMany(stored, deadline.step());
   if (dead === undefined) return;
-  const place = {
-    timeMs: addedTimeIn(old.name) ?? 0,
-    revision: dead.modRevision,
-    chance: deps.random.next(),
-    index: 0,
-  };
-  const keys = keysOf(prefix, nameAt(place, undefined, old.group));
+  const id = nameAt({ timeMs: wallMs(deps), revision: dead.revision, chance: deps.random.next(), index: 0 }, undefined);
+  // A name without an id can be too short for a position.
+  const position = old.name.length < POSITION_DIGITS ? id : old.name.slice(0, POSITION_DIGITS);
+  const keys = keysOf(prefix, nameWith(position, id, old.group));
   const txn = deps.kv.txn().if(old.dead, 'modRevision', '=', dead.modRevision).delete(old.dead);
   txn.set(keys.dead, `${dead.text().trimEnd().slice(0, -1)},"formerId":${JSON.stringify(formerId)}}`);
   for (const [at, kind] of movedKinds.entries())
     if (others[at]) txn.delete(old[kind]).set(keys[kind], others[at].value);
   if (old.pointer !== undefined) txn.delete(old.pointer);
-  if (keys.pointer !== undefined) txn.set(keys.pointer, keys.name);
+  txn.set(pointerOf(prefix, id), keys.name);
   await txn.commit(deadline.step()).catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.code !== 'REQUEST_TOO_LARGE') throw error;
     const message = `the dead letter ${JSON.stringify(formerId)} is too large to get another id; retry or remove it, and add the job again`;
@@ -155,7 +165,7 @@ async function retry(call: QueueCall<ProducerDeps>, letter: StoredLetter): Promi
 /**
  * @param retryInGroup retries one letter of a group. The dashboard leaves that to a node.
  * @param done counts the retried letters, also if the call fails
- * @param group leaves all letters that are not in this group
+ * @param group retries only the letters of this group
  */
 export function retryAllLetters(
   call: QueueCall<QueueStore>,
@@ -163,14 +173,8 @@ export function retryAllLetters(
   done?: { letters: number },
   group?: string,
 ): Promise<number> {
-  return changeAll(
-    call,
-    'retried',
-    retryWrites,
-    ({ keys }) => group === undefined || keys.group === group,
-    retryInGroup,
-    done,
-  );
+  const isWanted = ({ keys }: StoredLetter): boolean => group === undefined || keys.group === group;
+  return changeAll(call, 'retried', retryWrites, isWanted, retryInGroup, done);
 }
 
 /** Checks the options, and returns the call that deletes the letters. */
