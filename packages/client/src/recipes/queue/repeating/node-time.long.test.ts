@@ -116,6 +116,56 @@ for (const [schedule, periodMs] of schedules) {
   });
 }
 
+for (const nodeAheadMs of [9 * DAY_MS, -9 * DAY_MS]) {
+  test(`one follower whose clock is ${nodeAheadMs} ms ahead moves no tick`, async (t) => {
+    const { node, queue, start, ahead, warn, nowMs, nextAtMs, ticks } = await withClocks(t);
+    const list: KvView['list'] = Reflect.get(KvView.prototype, 'list');
+    // The wrong follower answers the first list for the time, and then every second one.
+    t.mock.method(KvView.prototype, 'list', function (this: KvView, options: Parameters<typeof list>[0]) {
+      if (options?.prefix === 'queues/q/look/now') ahead.node = nodeAheadMs - ahead.node;
+      return list.call(this, options);
+    });
+    await queue.repeat('r', 0, { every: HOUR_MS });
+    const firstMs = nowMs() + HOUR_MS;
+    start(() => undefined);
+    await node.advance(3 * HOUR_MS);
+    assert.deepEqual([await ticks(), await nextAtMs(), warn.mock.callCount()], [3, firstMs + 3 * HOUR_MS, 0]);
+  });
+
+  test(`a node whose clock jumps by ${nodeAheadMs} ms moves no tick of a running worker`, async (t) => {
+    const { node, queue, start, ahead, warn, nowMs, nextAtMs, ticks } = await withClocks(t);
+    await queue.repeat('r', 0, { every: DAY_MS });
+    const firstMs = nowMs() + DAY_MS;
+    start(() => undefined);
+    // While a lease can expire, the clock of the keep-alives moves.
+    const dying = node.prefix('other/');
+    await dying.lease({ ttl: '3h' });
+    await dying.close({ timeoutMs: 0 });
+    ahead.node = nodeAheadMs;
+    await node.advance('2h');
+    assert.deepEqual([await ticks(), await nextAtMs(), warn.mock.callCount()], [0, firstMs, 0]);
+  });
+}
+
+test('at a quota, a worker reads the time and empties the queue, and then adds the tick', async (t) => {
+  const { node } = await setUp(t);
+  await node.cluster.keyspaces.create('small', { maxBytes: 1 << 20 });
+  const kv = node.keyspace('small');
+  const queue = kv.queue<string>('q');
+  await queue.add('x'.repeat(10_000));
+  // With `repeat`, the client would know the time already.
+  await kv.json.set(KEY, { every: HOUR_MS, priority: 0, nextAtMs: 0, value: 'tick' });
+  for (let at = 0, bytes = 100_000; bytes >= 1; at += 1)
+    await kv.set(`fill/${at}`, 'x'.repeat(bytes)).catch(() => (bytes = Math.floor(bytes / 2)));
+  const [stop, lengths, codes] = [new AbortController(), [] as number[], new Set<unknown>()];
+  const onError = (error: unknown) => codes.add(Object(error).code);
+  const working = queue.work(({ value }) => void lengths.push(value.length), { signal: stop.signal, onError });
+  await node.advance('1m');
+  stop.abort();
+  await working;
+  assert.deepEqual([lengths, codes.difference(new Set(['NO_SPACE'])).size], [[10_000, 4], 0]);
+});
+
 test('a worker leaves the second tick of a yearly schedule alone, and finds one wrong tick among many', async (t) => {
   const { node, queue, start, warn, nowMs, storeTick, ticks } = await withClocks(t);
   const yearly = { cron: '0 0 1 1 *' };

@@ -4,7 +4,10 @@
  *
  * No answer carries a node's time, but a list says when a key expires by that clock. So the client writes a key with a
  * ttl, and lists it. The key is one that a full node still accepts. The client keeps the difference to its own clock,
- * and asks again when its own clock was set, or the difference is old.
+ * and asks again when its own clock was set.
+ *
+ * A node's clock can be the wrong one, and followers take turns in answering lists. So the client lists the key several
+ * times, and keeps to its own clock if any answer agrees with it. If none does, it asks again soon.
  */
 import { LOOK_KEY } from '@kvorum/protocol/internal/recipe-keys.js';
 import { type RecipeDeps, wallMs } from '../../recipe.js';
@@ -22,7 +25,8 @@ interface Reading {
 /** Clocks that differ by no more than this count as equal. */
 export const SAME_TIME_MS = 1_000;
 /** While the clocks differ, the node's may be the wrong one, so its correction must be noticed soon. */
-const VALID_MS = { equal: 3_600_000, different: 20_000 };
+const DIFFERENCE_VALID_MS = 20_000;
+const LISTS_MAX = 4;
 const TTL_MS = 60_000;
 
 /** By the `owner` of a client. */
@@ -40,14 +44,17 @@ export async function readNodeTime({ deps, prefix, deadline }: QueueCall): Promi
   const [key, sentMs] = [prefix + LOOK_KEY, clock.nowMs()];
   const { revision } = await kv.set(key, '', { ttl: TTL_MS, ...deadline.step() });
   // Other workers write this key, too, so the list reads the revision of this write.
-  const [row] = await kv.list({ prefix: key, limit: 1, lifetimes: true, revision, ...deadline.step() }).toArray();
-  const [ownMs, answeredMs] = [wallMs(deps), clock.nowMs()];
-  const writtenMs = row?.expiresAtMs === undefined ? ownMs : row.expiresAtMs - TTL_MS;
-  // The write happened at some time between the first request and the last answer.
-  const isEqual = writtenMs <= ownMs + SAME_TIME_MS && writtenMs >= ownMs - (answeredMs - sentMs) - SAME_TIME_MS;
-  const offsetMs = isEqual ? 0 : writtenMs - ownMs;
-  const validUntilMs = deps.upkeep.nowMs() + VALID_MS[isEqual ? 'equal' : 'different'];
-  readings.set(deps.owner, { offsetMs, originMs: ownMs - answeredMs, validUntilMs });
+  const readOffsetMs = async (): Promise<number> => {
+    const [row] = await kv.list({ prefix: key, limit: 1, lifetimes: true, revision, ...deadline.step() }).toArray();
+    const offsetMs = row?.expiresAtMs === undefined ? 0 : row.expiresAtMs - TTL_MS - wallMs(deps);
+    // The write happened at some time between the first request and the last answer.
+    return offsetMs <= SAME_TIME_MS && offsetMs >= sentMs - clock.nowMs() - SAME_TIME_MS ? 0 : offsetMs;
+  };
+  let offsetMs = await readOffsetMs();
+  for (let lists = 1; offsetMs !== 0 && lists < LISTS_MAX; lists += 1) offsetMs = await readOffsetMs();
+  const validUntilMs = offsetMs === 0 ? Number.POSITIVE_INFINITY : deps.upkeep.nowMs() + DIFFERENCE_VALID_MS;
+  const ownMs = wallMs(deps);
+  readings.set(deps.owner, { offsetMs, originMs: ownMs - clock.nowMs(), validUntilMs });
   await kv.delete(key, deadline.step());
   return ownMs + offsetMs;
 }
