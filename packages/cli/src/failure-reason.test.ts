@@ -276,6 +276,19 @@ WARNING:root:closed the pool
 `,
   ],
   [
+    'Python: a logged traceback, and later a kill',
+    137,
+    'INFO:root:loading page 7',
+    `ERROR:root:first try failed
+Traceback (most recent call last):
+  File "/app/killed.py", line 3, in <module>
+    try: 1/0
+         ~^~
+ZeroDivisionError: division by zero
+INFO:root:loading page 7
+`,
+  ],
+  [
     'Node.js: an error with a cause',
     1,
     'Error: no address',

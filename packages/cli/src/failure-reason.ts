@@ -19,6 +19,8 @@ const LOG_LINE = /^\W?\d{4}-\d\d-\d\d|^.{0,40}\b(?:DEBUG|INFO|WARN(?:ING)?|ERROR
 const ERROR_LEVEL = /\b(?:ERROR|CRITICAL|FATAL)\b|"(?:error|critical|fatal)"/;
 /** Python exits with this code after an exception that nothing has caught. */
 const UNCAUGHT_CODE = 1;
+/** The code of a killed program is this plus the number of the signal. */
+const SIGNAL_CODES_START = 128;
 const MESSAGE_LINES_MAX = 5;
 
 /** One line, which is empty if stderr has no reason. */
@@ -29,8 +31,10 @@ export function failureReason(stderr: string, exitCode: number): string {
     .replace(PYTHON_GROUP, asPlainTraceback)
     .split('\n');
   const at = exceptionAt(lines);
-  if (at === -1) return lines.findLast((line) => !AFTER_CAUSE.test(line)) ?? oneLine(lines);
   const logAt = lines.findIndex((line, index) => index > at && LOG_LINE.test(line));
+  // A program that went on logging, and was then killed, has handled its exception.
+  if (at === -1 || (logAt !== -1 && exitCode > SIGNAL_CODES_START))
+    return lines.findLast((line) => !AFTER_CAUSE.test(line)) ?? oneLine(lines);
   const message = lines.slice(at, logAt === -1 ? undefined : logAt);
   const lastAt = lines.findLastIndex((line) => !AFTER_CAUSE.test(line) && !isRoutineLog(line));
   const last = lines[lastAt] ?? '';
