@@ -75,7 +75,7 @@ test('clear goes on after a compaction, and says whether it has deleted jobs bef
     message: 'it failed',
     mayHaveHappened: false,
   });
-  failOnce(api, 'list', 5, 'UNAVAILABLE');
+  failOnce(api, 'list', 6, 'UNAVAILABLE');
   assert.deepEqual((await api.call('POST', CLEAR)).error, {
     code: 'UNAVAILABLE',
     message: 'at least 250 waiting jobs were deleted; repeat the call for the others. The step that failed: it failed',
