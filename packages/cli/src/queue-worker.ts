@@ -148,12 +148,8 @@ class Worker {
     });
     // A program that was told to stop may exit with 0 before its work is done.
     if (job.signal.aborted) throw programError('the worker has lost the job', Buffer.alloc(0), code);
-    if (isOverdue)
-      throw programError(
-        `stopped at the time limit of ${showQuantity(this.#flags.timeLimit ?? 0, 'ms')}`,
-        stderr,
-        code,
-      );
+    const { timeLimit = 0 } = this.#flags;
+    if (isOverdue) throw programError(`stopped at the time limit of ${showQuantity(timeLimit, 'ms')}`, stderr, code);
     // systemd signals all processes of a service at once.
     if (how === undefined || (this.signal.aborted && stoppedCodes.has(code))) throw this.signal.reason;
     if (code !== 0) throw programError(how, stderr, code);

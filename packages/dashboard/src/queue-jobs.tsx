@@ -41,17 +41,11 @@ interface JobsProps {
 }
 
 export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: JobState }): JSX.Element {
+  // A cancelled job can have lost its keys, and a later job can have its id.
+  const keyOf = (job: Job): string => job.value?.keys.name ?? `${job.id} ${job.startedAtMs}`;
   return (
     <Paged read={(after, known) => readJobs(queue, state, after, known)}>
-      {(job, rows) => (
-        <JobItem
-          key={job.value?.keys.name ?? `${job.id} ${job.startedAtMs}`}
-          queue={queue}
-          job={job}
-          rows={rows}
-          mayChange={mayChange}
-        />
-      )}
+      {(job, rows) => <JobItem key={keyOf(job)} queue={queue} job={job} rows={rows} mayChange={mayChange} />}
     </Paged>
   );
 }
@@ -59,7 +53,7 @@ export function Jobs({ queue, state, mayChange }: JobsProps & { readonly state: 
 /** Follows one job through its states, up to its result. */
 export function JobById({ queue, id, mayChange }: JobsProps & { readonly id: string }): JSX.Element {
   const [found, problem] = usePolled<FoundJob>((known) => readJob(queue, id, known?.rows));
-  const { result, ending } = found ?? {};
+  const { state, result, error } = found?.ending ?? {};
   const shown = showKey({ key: found?.id ?? id });
   return (
     <>
@@ -67,19 +61,19 @@ export function JobById({ queue, id, mayChange }: JobsProps & { readonly id: str
       {found === undefined && !problem && <p class="quiet">Loading …</p>}
       <ol class="jobs" aria-label="Jobs">
         {found?.job && <JobItem queue={queue} job={found.job} rows={found.rows} mayChange={mayChange} showsState />}
-        {(result ?? ending) !== undefined && (
+        {state && (
           <li>
             <div>
               <span>{shown}</span>
-              <b>{ending?.state ?? 'done'}</b>
+              <b>{state}</b>
             </div>
-            {ending && <p class="degraded">No result: {ending.why}</p>}
+            {error && <p class="degraded">No result: {error}</p>}
             {result !== undefined && <p>Result: {result === '' ? 'none' : <Value json={result} />}</p>}
             {result !== undefined && result.length > TEXT_CHARS && <Folded title="Whole result" text={result} />}
           </li>
         )}
       </ol>
-      {found && (found.job ?? result ?? ending) === undefined && (
+      {found && (found.job ?? state) === undefined && (
         <p class="jobs quiet">
           No job has the id {shown}. One that is done is found only if its worker has the option <code>keep</code>.
         </p>
@@ -133,11 +127,9 @@ function Paged<T>({ read, children }: PagedProps<T>): JSX.Element {
   );
 }
 
-interface JobItemProps {
-  readonly queue: Queue;
+interface JobItemProps extends JobsProps {
   readonly job: Job;
   readonly rows: LargeRows;
-  readonly mayChange: boolean;
   readonly showsState?: boolean;
 }
 

@@ -1,7 +1,8 @@
 /** Finds, reads and changes queues. The meaning of their keys and values comes from the client. */
 import type { ClearState } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
-import { type JobKeys, nameIn, pauseKey, resultOf } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { type JobKeys, nameIn, pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
 import { boundedOldestWaiting } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
+import { type Ending, readEnding } from '@kvorum/client/internal/recipes/queue/reading/ending.js';
 import {
   countJobs,
   getJob,
@@ -24,7 +25,7 @@ import { baseOf, binaryOf, endOf, rangeQuery, type Row } from './key.js';
 import { mayUse, type Me } from './me.js';
 import { callOf, type LargeRows, type Queue } from './queue-calls.js';
 import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
-import { messageOf, request, RequestError, requestJson, requestRows, send, sendTxn } from './request.js';
+import { RequestError, requestJson, requestRows, send, sendTxn } from './request.js';
 
 /** Of queues, and of jobs. */
 export const PAGE_ITEMS = 20;
@@ -54,14 +55,11 @@ export interface Page<T> {
   readonly rows: LargeRows;
 }
 
-/** What a queue has under one id: a job, a kept result, a reason for a missing result, or nothing. */
+/** What a queue has under one id: a job, the ending of one, or nothing. */
 export interface FoundJob {
   readonly id: string;
   readonly job: Job | undefined;
-  /** Empty if the job returned nothing. */
-  readonly result: string | undefined;
-  /** Of a job that has ended without a result. */
-  readonly ending: { readonly state: 'cancelled' | 'done'; readonly why: string } | undefined;
+  readonly ending: Ending | undefined;
   readonly rows: LargeRows;
 }
 
@@ -105,10 +103,7 @@ export function findQueues(folder: Folder): Promise<Listed<Queue>> {
 
 export async function readSummary(queue: Queue): Promise<Summary> {
   const call = callOf(queue);
-  const [counts, [pause]] = await Promise.all([
-    countJobs(call, queue.group),
-    call.deps.kv.getMany([pauseKey(queue.prefix)]),
-  ]);
+  const [counts, pause] = await Promise.all([countJobs(call, queue.group), call.deps.kv.get(pauseKey(queue.prefix))]);
   return { ...counts, isPaused: pause !== undefined };
 }
 
@@ -122,12 +117,10 @@ export async function readFirstState(queue: Queue): Promise<JobState | 'repeatin
 }
 
 /** Of the oldest waiting job. Behind thousands of delayed jobs this takes hundreds of requests, so counts do not wait for it. */
-export async function readAge(queue: Queue): Promise<{ readonly text: string; readonly note: string | undefined }> {
-  const { oldestWaitingMs, isPartial } = await boundedOldestWaiting(callOf(queue), { group: queue.group });
-  return {
-    text: `${isPartial ? 'at least ' : ''}${duration(oldestWaitingMs)}`,
-    note: isPartial ? PARTIAL_AGE : undefined,
-  };
+export async function readAge(queue: Queue): Promise<{ readonly text: string; readonly note?: string }> {
+  const { oldestWaitingMs, next } = await boundedOldestWaiting(callOf(queue), { group: queue.group });
+  const text = duration(oldestWaitingMs);
+  return next === '' ? { text } : { text: `at least ${text}`, note: PARTIAL_AGE };
 }
 
 export async function countLetters({ keyspace, prefix }: Queue): Promise<number> {
@@ -142,31 +135,14 @@ export async function readJobs(queue: Queue, state: JobState, after: string, kno
   return { items: jobs, cursor, rows };
 }
 
-/** The result is read last, so that a job that ends meanwhile is not missed. */
 export async function readJob(queue: Queue, id: string, known?: LargeRows): Promise<FoundJob> {
   const rows: LargeRows = new Map();
   const call = callOf(queue, known, rows);
   const job = await getJob(call, id, storedValue, String);
-  const result = job === undefined ? await call.deps.kv.get(resultOf(queue.prefix, id)) : undefined;
-  const ending = (job ?? result) === undefined ? await readEnding(queue, id) : undefined;
+  const ending = job === undefined ? await readEnding(call, id) : undefined;
   // A pasted id may have brought a space, but an id can also have one.
-  if ((job ?? result ?? ending) === undefined && /\S/.test(id) && id !== id.trim())
-    return readJob(queue, id.trim(), known);
-  return { id, job, result: result?.text(), ending, rows };
-}
-
-/** A result itself is read from its key, because the route would send all of it for each update of the page. */
-async function readEnding(queue: Queue, id: string): Promise<FoundJob['ending']> {
-  try {
-    await request(`${routeOf(queue, 'result', 'show')}${jobQuery({ id })}&wait=0s`);
-    return undefined;
-  } catch (error) {
-    const code = error instanceof RequestError ? error.code : '';
-    if (code === 'JOB_CANCELLED') return { state: 'cancelled', why: messageOf(error) };
-    if (code === 'RESULT_DROPPED') return { state: 'done', why: messageOf(error) };
-    if (code === 'JOB_NOT_FOUND' || code === 'JOB_FAILED' || code === 'INVALID_ARGUMENT') return undefined;
-    throw error;
-  }
+  if ((job ?? ending) === undefined && /\S/.test(id) && id !== id.trim()) return readJob(queue, id.trim(), known);
+  return { id, job, ending, rows };
 }
 
 function storedValue(json: string, keys: JobKeys): StoredValue {
@@ -227,9 +203,9 @@ export async function cancelJob(queue: Queue, keys: JobKeys): Promise<void> {
 }
 
 /** With the position from its name, the node refuses to change another job that has the id by then. */
-function jobQuery({ id, name }: { readonly id: string; readonly name?: string }): string {
+function jobQuery({ id, name }: JobKeys): string {
   // A key that was written by hand may have none.
-  const position = name?.match(/^[0-9a-z]{10,}/)?.[0];
+  const position = name.match(/^[0-9a-z]{10,}/)?.[0];
   return `&id=${encodeURIComponent(id)}${position ? `&position=${position}` : ''}`;
 }
 

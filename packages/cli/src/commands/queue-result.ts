@@ -1,13 +1,9 @@
-/** How a job has ended. `kvorum queue result` can wait longer for that than one call, and `kvorum queue show` does not wait. */
-import { ClientError, type Kv, type Queue } from '@kvorum/client';
+/** `kvorum queue result`, which can wait longer than one call. */
+import { ClientError, type Queue } from '@kvorum/client';
 import { HOUR_MS } from '@kvorum/client/internal/base/integer-options.js';
-import { KvView } from '@kvorum/client/internal/kv-view.js';
-import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
-import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
-import { waitForResult } from '@kvorum/client/internal/recipes/queue/reading/results.js';
-import { showJson, showOnTerminal } from '../bytes-text.js';
+import { showOnTerminal } from '../bytes-text.js';
 import { CommandError } from '../command-error.js';
-import { fieldLines, showStored, showText } from './queue-text.js';
+import { showText } from './queue-text.js';
 
 /** The time for reading the result of a job that has ended. */
 const ENDED_JOB_MS = 10_000;
@@ -32,30 +28,5 @@ export async function resultOf(queue: Queue, id: string, waitMs: number | undefi
     if (state === undefined || state === 'dead') continue;
     const hint = 'Wait again, or check that a worker is running.';
     throw new CommandError('failed', `job ${showText(id)} is still ${state}`, { code: 'TIMEOUT', hint });
-  }
-}
-
-/** What is still stored about a job that is done or was cancelled. Undefined if nothing is. */
-export async function endedJob(kv: Kv, name: string, id: string) {
-  const deps = KvView.recipeDeps(kv);
-  const shown = (fields: Record<string, string>) => ({ json: { id, ...fields }, lines: fieldLines(id, fields) });
-  // A job that was added meanwhile, or that has replaced this one, is not waited for.
-  const nextChange = () => Promise.reject(new ClientError('JOB_NOT_FOUND', 'the job has not ended'));
-  try {
-    const text = await waitForResult(
-      { ...deps, nextChange },
-      name,
-      id,
-      new Deadline(deps, { timeoutMs: ENDED_JOB_MS }),
-    );
-    if (text === '') return shown({ state: 'done' });
-    const result = showStored(text, jsonOrText(text));
-    return { ...shown({ state: 'done', result }), json: `{"id":${showJson(id)},"state":"done","result":${result}}` };
-  } catch (error) {
-    if (!(error instanceof ClientError)) throw error;
-    if (error.code === 'JOB_CANCELLED') return shown({ state: 'cancelled' });
-    if (error.code === 'RESULT_DROPPED') return shown({ state: 'done', error: showText(error.message) });
-    if (error.code.startsWith('JOB_')) return undefined;
-    throw error;
   }
 }

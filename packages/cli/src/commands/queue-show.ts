@@ -1,9 +1,9 @@
 /** What `kvorum queue list` and `kvorum queue show` read and print. */
 import type { JobState, Kv, Queue } from '@kvorum/client';
 import { KvView } from '@kvorum/client/internal/kv-view.js';
-import { withPrefix } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
+import { type QueueCall, withPrefix } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
-import { boundedOldestWaiting } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
+import { readSummary } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
 import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { searchQueues } from '@kvorum/client/internal/recipes/queue/reading/queue-search.js';
 import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -47,36 +47,25 @@ export async function findQueues(kv: Kv): Promise<string[]> {
 export function hintAtDenial(cause: unknown): never {
   const error = explainFailure(cause);
   if (!(error instanceof CommandError) || error.code !== 'PERMISSION_DENIED') throw error;
-  const { exit, message, code, fields } = error;
-  throw new CommandError(exit, message, {
-    code,
-    fields,
-    cause,
-    hint: 'Add the names of the queues that you may read, or --prefix.',
-  });
+  const hint = 'Add the names of the queues that you may read, or --prefix.';
+  throw new CommandError(error.exit, error.message, { code: error.code, fields: error.fields, cause, hint });
 }
 
 /** Without `readsAllGroups`, the search for the oldest job has a bound. */
-export async function summaryOf(
-  kv: Kv,
-  name: string,
-  { group, readsAllGroups = false }: { readonly group?: string | undefined; readonly readsAllGroups?: boolean } = {},
-): Promise<QueueSummary> {
-  const [queue, deps] = [kv.queue(name), KvView.recipeDeps(kv)];
-  const [counts, { oldestWaitingMs, isPartial }, paused] = await Promise.all([
-    queue.counts({ group }),
-    readsAllGroups
-      ? queue.oldestWaitingMs().then((ms) => ({ oldestWaitingMs: ms, isPartial: false }))
-      : withPrefix(deps, name, new Deadline(deps), (call) => boundedOldestWaiting(call, { group })),
-    queue.isPaused(),
-  ]);
-  return { name, ...counts, oldestWaitingMs, ...(isPartial && { oldestWaitingIsPartial: true }), paused };
+export async function summaryOf(kv: Kv, name: string, group?: string, readsAllGroups = false): Promise<QueueSummary> {
+  return { name, ...(await withCall(kv, name, (call) => readSummary(call, group, readsAllGroups))) };
+}
+
+/** Runs a part of the queue's code that has no public method. */
+export function withCall<T>(kv: Kv, name: string, use: (call: QueueCall) => Promise<T>): Promise<T> {
+  const deps = KvView.recipeDeps(kv);
+  return withPrefix(deps, name, new Deadline(deps), use);
 }
 
 /** Active jobs come first, because an operator usually looks for one that hangs. */
 export async function printQueue(terminal: Terminal, flags: ShowFlags, kv: Kv, name: string): Promise<void> {
   const { group, limit = JOBS_SHOWN } = flags;
-  const [queue, summary] = [kv.queue(name), await summaryOf(kv, name, { group })];
+  const [queue, summary] = [kv.queue(name), await summaryOf(kv, name, group)];
   const states = new Set<JobState>(['active', ...jobStates]);
   const pages = await Promise.all([...states].map((state) => queue.list(state, { group, limit })));
   const jobs = pages.flatMap((page) => page.jobs);
@@ -93,22 +82,17 @@ export async function printQueue(terminal: Terminal, flags: ShowFlags, kv: Kv, n
   ]);
 }
 
-export async function printJobs(
-  { stdout, stderr }: Terminal,
-  flags: ShowFlags,
-  queue: Queue,
-  state: JobState,
-): Promise<void> {
+export async function printJobs(terminal: Terminal, flags: ShowFlags, queue: Queue, state: JobState): Promise<void> {
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let cursor: string | undefined;
   do {
     const page = await queue.list(state, { cursor, group: flags.group, limit: Math.min(left, PAGE_JOBS_MAX) });
     const lines =
       flags.json === true ? page.jobs.map(jobJson) : jobTable(page.jobs).slice(cursor === undefined ? 0 : 1);
-    for (const line of lines) await printPaced(stdout, `${line}\n`);
+    for (const line of lines) await printPaced(terminal.stdout, `${line}\n`);
     left -= page.jobs.length;
     ({ cursor } = page);
   } while (cursor !== undefined && left > 0);
   if (cursor !== undefined && flags.json !== true)
-    printLine(stderr, `(there are more jobs than --limit ${flags.limit})`);
+    printLine(terminal.stderr, `(there are more jobs than --limit ${flags.limit})`);
 }

@@ -1,7 +1,9 @@
 /** What `kvorum queue` prints for people. Names, ids, values and errors come from programs, so all are escaped. */
 import type { JobInfo, QueueCounts, RepeatingJob } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import { storedTexts } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
+import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
+import type { Ending } from '@kvorum/client/internal/recipes/queue/reading/ending.js';
+import { jobStates, storedTexts } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { showJson, showOnOneLine, showOnTerminal } from '../bytes-text.js';
 import { formatTable, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -10,14 +12,18 @@ export interface QueueSummary extends QueueCounts {
   readonly name: string;
   readonly oldestWaitingMs: number;
   /** The search has met its bound, so an older job may be waiting. */
-  readonly oldestWaitingIsPartial?: true;
+  readonly oldestWaitingIsPartial?: boolean;
   readonly paused: boolean;
 }
+
+type JsonFlag = { readonly json?: boolean | undefined };
 
 const CELL_CHARS = 60;
 const PARTIAL_NOTE = '(>=: the queue has too many groups to read them all; kvorum queue list --max-age reads all)';
 
-/** The columns of a table of jobs. One that no job has a value for is left out. */
+const FIXED_COLUMNS = ['JOB', 'STATE', 'PRIORITY', 'TIME', 'VALUE'];
+
+/** The columns of a table of jobs. One that is not fixed is left out if no job has a value for it. */
 const jobColumns: Readonly<Record<string, (job: JobInfo) => string | undefined>> = {
   JOB: ({ id }) => showText(id),
   'FORMER ID': ({ formerId }) => formerId && showText(formerId),
@@ -26,47 +32,36 @@ const jobColumns: Readonly<Record<string, (job: JobInfo) => string | undefined>>
   WORKER: showWorker,
   GROUP: ({ group }) => group && cut(showText(group)),
   PRIORITY: ({ priority }) => String(priority),
-  TIME: (job) => showTime(job.state === 'dead' ? job.failedAtMs : (job.startedAtMs ?? job.dueAtMs)) ?? '-',
+  TIME: (job) => showTime(job.state === 'dead' ? job.failedAtMs : (job.startedAtMs ?? job.dueAtMs)),
   VALUE: (job) => cut(showValue(job) ?? '-'),
   PROGRESS: ({ progress }) => (progress === undefined ? undefined : cut(showJson(progress))),
   ERROR: ({ error }) => (error ? cut(showText(error.split('\n', 1).join(''))) : undefined),
 };
 
 /** @param result an object, or its JSON */
-export function print(
-  { stdout }: Terminal,
-  { json }: { readonly json?: boolean | undefined },
-  result: object | string,
-  lines: readonly string[],
-): void {
-  printLines(stdout, json === true ? [typeof result === 'string' ? result : showJson(result)] : lines);
+export function print({ stdout }: Terminal, flags: JsonFlag, result: object | string, lines: readonly string[]): void {
+  printLines(stdout, flags.json === true ? [typeof result === 'string' ? result : showJson(result)] : lines);
 }
 
 export function queueTable(queues: readonly QueueSummary[]): readonly string[] {
-  const rows = queues.map(
-    ({ name, waiting, delayed, active, dead, oldestWaitingMs, oldestWaitingIsPartial, paused }) => [
-      showText(name),
-      ...[waiting, delayed, active, dead].map(String),
-      waiting === 0 ? '-' : `${oldestWaitingIsPartial ? '>=' : ''}${showAge(oldestWaitingMs)}`,
-      paused ? 'yes' : 'no',
-    ],
-  );
+  const rows = queues.map((queue) => [
+    showText(queue.name),
+    ...jobStates.map((state) => String(queue[state])),
+    queue.waiting === 0 ? '-' : `${queue.oldestWaitingIsPartial ? '>=' : ''}${showAge(queue.oldestWaitingMs)}`,
+    queue.paused ? 'yes' : 'no',
+  ]);
   const table = formatTable(['QUEUE', 'WAITING', 'DELAYED', 'ACTIVE', 'DEAD', 'OLDEST', 'PAUSED'], rows);
   return queues.some((queue) => queue.waiting > 0 && queue.oldestWaitingIsPartial) ? [...table, PARTIAL_NOTE] : table;
 }
 
 /** The time is when a job is due, when an active one started, or when a dead letter failed. */
 export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
-  const columns = Object.entries(jobColumns).filter(([name, show]) =>
-    jobs.length === 0
-      ? ['JOB', 'STATE', 'PRIORITY', 'TIME', 'VALUE'].includes(name)
-      : jobs.some((job) => show(job) !== undefined),
+  const columns = Object.entries(jobColumns).filter(
+    ([name, show]) => FIXED_COLUMNS.includes(name) || jobs.some((job) => show(job) !== undefined),
   );
+  const header = columns.map(([name]) => name);
   const rows = jobs.map((job) => columns.map(([name, show]) => show(job) ?? (name === 'ERROR' ? '' : '-')));
-  return formatTable(
-    columns.map(([name]) => name),
-    rows,
-  );
+  return formatTable(header, rows);
 }
 
 export function repeatingTable(repeating: readonly RepeatingJob[]): readonly string[] {
@@ -101,11 +96,25 @@ export function jobLines(job: JobInfo): readonly string[] {
   });
 }
 
+export function printEnding(terminal: Terminal, flags: JsonFlag, id: string, { state, result, error }: Ending): void {
+  // The state of a cancelled job says all that its error does.
+  const why = state === 'done' ? error : undefined;
+  const lines = fieldLines(id, { state, result: showResult(result), error: why && showText(why) });
+  print(terminal, flags, withResult({ id, state, error: why }, showResult(result)), lines);
+}
+
+/** A stored result as JSON, or undefined if the job has returned nothing. */
+export function showResult(text: string | undefined): string | undefined {
+  return text ? showStored(text, jsonOrText(text)) : undefined;
+}
+
+/** The JSON of these fields and a result, whose numbers keep their digits. */
+export function withResult(fields: object, json: string | undefined): string {
+  return json === undefined ? showJson(fields) : `${showJson(fields).slice(0, -1)},"result":${json}}`;
+}
+
 /** The fields are escaped already. */
-export function fieldLines(
-  id: string,
-  fields: Readonly<Record<string, string | number | undefined>>,
-): readonly string[] {
+function fieldLines(id: string, fields: Readonly<Record<string, string | number | undefined>>): readonly string[] {
   const rows = Object.entries(fields).flatMap(([name, shown]) => (shown === undefined ? [] : [[name, String(shown)]]));
   return formatTable(['id', showText(id)], rows);
 }
@@ -130,7 +139,7 @@ function showRunning({ startedAtMs }: JobInfo): string | undefined {
 }
 
 /** Like `showJson`, but numbers stay as they are stored. Text that is not JSON is its own value. */
-export function showStored(text: string | undefined, value: unknown): string {
+function showStored(text: string | undefined, value: unknown): string {
   return text === undefined || text === value ? showJson(value) : compactJson(text, showJson);
 }
 

@@ -4,8 +4,8 @@ import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
 import { JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { readEnding } from '@kvorum/client/internal/recipes/queue/reading/ending.js';
 import { jobStates } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
-import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
 import { requestBytesMax } from '@kvorum/protocol';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
@@ -27,7 +27,7 @@ import {
   readTtl,
   readTtlText,
 } from './client-flags.js';
-import { endedJob, resultOf } from './queue-result.js';
+import { resultOf } from './queue-result.js';
 import {
   findQueues,
   hintAtDenial,
@@ -36,22 +36,27 @@ import {
   printQueue,
   type ShowFlags,
   summaryOf,
+  withCall,
 } from './queue-show.js';
 import {
   compactJson,
   jobJson,
   jobLines,
   print,
+  printEnding,
   type QueueSummary,
   queueTable,
-  showStored,
+  showResult,
   showText,
+  withResult,
 } from './queue-text.js';
 import { workCommand } from './queue-work.js';
 
 interface QueueFlags extends ClientFlags {
   readonly prefix?: string;
 }
+
+type ClearFlags = QueueFlags & { readonly state: ClearState; readonly group?: string; readonly yes?: true };
 
 const EXAMPLES = `
 Examples:
@@ -62,6 +67,8 @@ Examples:
   kvorum queue retry emails --all`;
 
 const QUEUES_AT_ONCE = 16;
+const TOO_OLD_HINT =
+  'Check that the queue is not paused, that enough workers run, and that no group waits behind a job that hangs or is in a backoff.';
 
 export function queueCommand(terminal: Terminal): Command {
   const parent = new Command('queue')
@@ -101,21 +108,15 @@ function listCommand(terminal: Terminal): Command {
       withKv(terminal, flags, async (kv) => {
         const names = given.length > 0 ? [...given] : await findQueues(kv).catch(hintAtDenial);
         const queues: QueueSummary[] = [];
-        const read = (name: string) => summaryOf(kv, name, { readsAllGroups: flags.maxAge !== undefined });
+        const read = (name: string) => summaryOf(kv, name, undefined, flags.maxAge !== undefined);
         while (names.length > 0) queues.push(...(await Promise.all(names.splice(0, QUEUES_AT_ONCE).map(read))));
         const none = `no queues${inKeyspace(flags)}; those below kv.prefix() need --prefix`;
         print(terminal, flags, { queues }, queues.length === 0 ? [none] : queueTable(queues));
         const { maxAge = Number.POSITIVE_INFINITY } = flags;
         const late = queues.filter(({ oldestWaitingMs }) => oldestWaitingMs > maxAge).map(({ name }) => showText(name));
         if (late.length === 0) return;
-        throw new CommandError(
-          'failed',
-          `jobs have waited longer than ${showQuantity(maxAge, 'ms')} in: ${late.join(', ')}`,
-          {
-            code: 'JOBS_TOO_OLD',
-            hint: 'Check that the queue is not paused, that enough workers run, and that no group waits behind a job that hangs or is in a backoff.',
-          },
-        );
+        const message = `jobs have waited longer than ${showQuantity(maxAge, 'ms')} in: ${late.join(', ')}`;
+        throw new CommandError('failed', message, { code: 'JOBS_TOO_OLD', hint: TOO_OLD_HINT });
       }),
     );
 }
@@ -139,9 +140,9 @@ function showCommand(terminal: Terminal): Command {
         if (id === undefined) return printQueue(terminal, flags, kv, name);
         const job = await queue.get(id);
         if (job !== undefined) return print(terminal, flags, jobJson(job), jobLines(job));
-        const ended = await endedJob(kv, name, id);
-        if (ended === undefined) throw notFound('job', name, id, flags);
-        print(terminal, flags, ended.json, ended.lines);
+        const ending = await withCall(kv, name, (call) => readEnding(call, id));
+        if (ending === undefined) throw notFound('job', name, id, flags);
+        printEnding(terminal, flags, id, ending);
       });
     });
 }
@@ -183,9 +184,8 @@ function resultCommand(terminal: Terminal): Command {
     .addHelpText('after', '\nExample:\n  kvorum queue result emails welcome-ann --wait 5m')
     .action(async (name: string, id: string, flags: QueueFlags & { readonly wait?: number }) => {
       const text = await withKv(terminal, flags, (kv) => resultOf(kv.queue(name), id, flags.wait));
-      if (text === '') return print(terminal, flags, { id }, []);
-      const json = showStored(text, jsonOrText(text));
-      print(terminal, flags, `{"id":${showJson(id)},"result":${json}}`, [json]);
+      const json = showResult(text);
+      print(terminal, flags, withResult({ id }, json), json === undefined ? [] : [json]);
     });
 }
 
@@ -216,10 +216,8 @@ function removeCommand(terminal: Terminal): Command {
       withKv(terminal, flags, async (kv) => {
         const queue = kv.queue(name);
         const removal = await queue.tryRemove(id, { force: flags.force });
-        if (removal === 'removed')
-          return print(terminal, flags, { id }, [
-            `job ${showText(id)} removed${flags.force ? '; if it was running, its worker is told to stop it' : ''}`,
-          ]);
+        const stopped = flags.force ? '; if it was running, its worker is told to stop it' : '';
+        if (removal === 'removed') return print(terminal, flags, { id }, [`job ${showText(id)} removed${stopped}`]);
         if (removal === 'missing') throw notFound('job', name, id, flags);
         const mayHaveHappened = removal === 'partly';
         const message = `a worker holds the job ${showJson(id)}${mayHaveHappened ? ', but the other job for this id was deleted' : ''}`;
@@ -238,23 +236,19 @@ function clearCommand(terminal: Terminal): Command {
     .option('--group <name>', 'only the jobs of this group')
     .option('-y, --yes', 'do not ask; for scripts')
     .addHelpText('after', '\nExample:\n  kvorum queue clear emails --state waiting')
-    .action(
-      (
-        name: string,
-        flags: QueueFlags & { readonly state: ClearState; readonly group?: string; readonly yes?: true },
-      ) =>
-        withKv(terminal, flags, async (kv) => {
-          const { state, group, yes, json } = flags;
-          const queue = kv.queue(name);
-          if (yes !== true) {
-            const [shown, hint] = [showText(name), 'In a script, add --yes.'];
-            const ofGroup = group === undefined ? '' : `of the group ${showJson(group)} `;
-            const warning = `This deletes all ${state} jobs (now ${(await queue.counts({ group }))[state]}) ${ofGroup}of the queue ${shown}${inKeyspace(flags)} for good.`;
-            await confirmName(terminal, { name: shown, isJson: json === true, warning, undone: 'deleted', hint });
-          }
-          const deleted = await queue.clear(state, { group });
-          print(terminal, flags, { deleted }, [`${state} jobs deleted: ${deleted}`]);
-        }),
+    .action((name: string, flags: ClearFlags) =>
+      withKv(terminal, flags, async (kv) => {
+        const { state, group, yes, json } = flags;
+        const queue = kv.queue(name);
+        if (yes !== true) {
+          const [shown, hint] = [showText(name), 'In a script, add --yes.'];
+          const ofGroup = group === undefined ? '' : `of the group ${showJson(group)} `;
+          const warning = `This deletes all ${state} jobs (now ${(await queue.counts({ group }))[state]}) ${ofGroup}of the queue ${shown}${inKeyspace(flags)} for good.`;
+          await confirmName(terminal, { name: shown, isJson: json === true, warning, undone: 'deleted', hint });
+        }
+        const deleted = await queue.clear(state, { group });
+        print(terminal, flags, { deleted }, [`${state} jobs deleted: ${deleted}`]);
+      }),
     );
 }
 

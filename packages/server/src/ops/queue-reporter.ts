@@ -31,9 +31,7 @@ export interface QueueReporterDeps extends QueueReadDeps {
 
 interface Source extends QueueSource {
   /** The queues that are reported, with the time when each last had keys. */
-  readonly seenMs: Map<string, number>;
-  /** For each of those queues. They are forgotten when a leadership begins. */
-  readonly passes: Map<string, GroupPass>;
+  readonly reported: Map<string, { seenMs: number; pass?: GroupPass }>;
   hadFailure: boolean;
 }
 
@@ -53,12 +51,7 @@ export class QueueReporter {
 
   constructor(deps: QueueReporterDeps, queueMetrics: readonly string[]) {
     this.#deps = deps;
-    this.#sources = queueMetrics.map((text) => ({
-      ...parseQueueSource(text),
-      seenMs: new Map(),
-      passes: new Map(),
-      hadFailure: false,
-    }));
+    this.#sources = queueMetrics.map((text) => ({ ...parseQueueSource(text), reported: new Map(), hadFailure: false }));
   }
 
   /** Call it with every tick of the loop. */
@@ -98,14 +91,13 @@ export class QueueReporter {
     const beganMs = this.#deps.clock.nowMs();
     leadership.nextRoundMs = beganMs + ROUND_MS;
     this.#isReading = true;
-    if (leadership.last === undefined) for (const { passes } of this.#sources) passes.clear();
     const searches = await Promise.all(
       this.#sources.map(async (source) => ({ source, ...(await findQueues(this.#deps, source)) })),
     );
     const sources = await Promise.all(
       searches.map(async ({ source, names, errors }): Promise<SourceMetrics> => {
         const overLimit = this.#givePlaces(source, names, beganMs);
-        const queues = await this.#readAll(source, errors, beganMs);
+        const queues = await this.#readAll(source, errors, beganMs, leadership);
         const { keyspace, prefix } = source;
         if (errors.length > 0 && !source.hadFailure && this.#lasting() === leadership)
           this.#deps.log.warn(`queueMetrics leaves out queues of keyspace ${keyspace}: ${String(errors[0])}`, {
@@ -120,35 +112,35 @@ export class QueueReporter {
   }
 
   /** Returns how many queues got none. */
-  #givePlaces({ seenMs }: Source, names: ReadonlySet<string>, nowMs: number): number {
-    const others = this.#sources.reduce((sum, source) => sum + source.seenMs.size, -seenMs.size);
+  #givePlaces({ reported }: Source, names: ReadonlySet<string>, nowMs: number): number {
+    const others = this.#sources.reduce((sum, source) => sum + source.reported.size, -reported.size);
     let overLimit = 0;
     for (const name of names) {
-      const fits = others + seenMs.size < REPORTED_QUEUES_MAX && name.length <= NAME_LENGTH_MAX;
-      if (fits || seenMs.has(name)) seenMs.set(name, nowMs);
+      const fits = others + reported.size < REPORTED_QUEUES_MAX && name.length <= NAME_LENGTH_MAX;
+      if (fits || reported.has(name)) reported.set(name, { ...reported.get(name), seenMs: nowMs });
       else overLimit += 1;
     }
     return overLimit;
   }
 
   /** Also reads the queues that the search has not found, because it may have failed or ended early. */
-  async #readAll(source: Source, errors: unknown[], nowMs: number): Promise<QueueFigures[]> {
+  async #readAll(source: Source, errors: unknown[], nowMs: number, { last }: Leadership): Promise<QueueFigures[]> {
     const isSearched = errors.length === 0;
-    for (const name of source.passes.keys()) if (!source.seenMs.has(name)) source.passes.delete(name);
-    const read = async ([name, seenMs]: readonly [string, number]): Promise<QueueFigures[]> => {
+    const reads = [...source.reported].map(async ([name, queue]): Promise<QueueFigures[]> => {
+      // The pass of an earlier leadership has old ages.
+      if (queue.pass === undefined || last === undefined) queue.pass = { from: '', ageMs: 0, lastAgeMs: undefined };
       try {
-        const pass = source.passes.getOrInsert(name, { from: '', ageMs: 0, lastAgeMs: undefined });
-        const figures = await readQueue(this.#deps, source, name, pass);
+        const figures = await readQueue(this.#deps, source, name, queue.pass);
         const hasJobs = Object.values(figures.jobs).some((count) => count > 0);
-        if (hasJobs || figures.isPaused) source.seenMs.set(name, nowMs);
-        else if (nowMs - seenMs >= EMPTY_MS) source.seenMs.delete(name);
+        if (hasJobs || figures.isPaused) queue.seenMs = nowMs;
+        else if (nowMs - queue.seenMs >= EMPTY_MS) source.reported.delete(name);
         return [figures];
       } catch (error) {
         errors.push(error);
-        if (isSearched && nowMs - seenMs >= EMPTY_MS) source.seenMs.delete(name);
+        if (isSearched && nowMs - queue.seenMs >= EMPTY_MS) source.reported.delete(name);
         return [];
       }
-    };
-    return (await Promise.all([...source.seenMs].map(read))).flat();
+    });
+    return (await Promise.all(reads)).flat();
   }
 }

@@ -7,11 +7,10 @@ import { removeJob } from '@kvorum/client/internal/recipes/queue/adding/chains.j
 import { clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/managing/clear.js';
 import { retryLetter } from '@kvorum/client/internal/recipes/queue/managing/dead-letter.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
-import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
-import { boundedOldestWaiting } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
+import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { readSummary } from '@kvorum/client/internal/recipes/queue/reading/backlog.js';
 import {
   checkListArguments,
-  countJobs,
   getJob,
   type JobInfo,
   jobStates,
@@ -46,6 +45,7 @@ import { type JsonPart, objectParts, sendParts } from './stored-json.js';
 
 type OpenQueue = QueueCall<ProducerDeps> & { readonly name: string };
 type QueueQuery = QueryOf<typeof queueParameters>;
+type GroupQuery = QueryOf<typeof groupParameters>;
 type ChangeQuery = QueryOf<typeof changeParameters>;
 
 const reading = { group: 'queue', ports: 'client', methods: ['GET', 'HEAD'], access: 'read' } as const;
@@ -72,6 +72,7 @@ const addParameters = {
 
 /** Windows programs put it before the JSON in a file. As UTF-8, it has three bytes. */
 const BYTE_ORDER_MARK = '\uFEFF';
+const DONE_JOB_ADVICE = '. A job that is done is deleted; ask /queues/{name}/result for it';
 
 const replaceTurns = new WeakMap<RouteDeps, ReplaceTurns>();
 
@@ -109,18 +110,10 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   answer(exchange, { id, added });
 }
 
-async function describeQueue(
-  exchange: Exchange,
-  query: QueryOf<typeof groupParameters>,
-  node: RouteDeps,
-): Promise<void> {
+async function describeQueue(exchange: Exchange, query: GroupQuery, node: RouteDeps): Promise<void> {
   const group = checkGroup(query.group);
   const queue = await openQueue(exchange, query, node);
-  const { name, deps, prefix, deadline } = queue;
-  const counts = await countJobs(queue, group);
-  const paused = (await deps.kv.get(pauseKey(prefix), deadline.step())) !== undefined;
-  const { oldestWaitingMs, isPartial } = await boundedOldestWaiting(queue, { group });
-  answer(exchange, { name, group, ...counts, oldestWaitingMs, oldestWaitingIsPartial: isPartial || undefined, paused });
+  answer(exchange, { name: queue.name, group, ...(await readSummary(queue, group)) });
 }
 
 async function sendJobs(exchange: Exchange, query: QueryOf<typeof listParameters>, node: RouteDeps): Promise<void> {
@@ -137,7 +130,7 @@ async function sendJobs(exchange: Exchange, query: QueryOf<typeof listParameters
 async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   const job = await getJob(await openQueue(exchange, query, node), id, String, String);
-  if (job === undefined) throw noSuchJob(id);
+  if (job === undefined) throw notFound('job', id, DONE_JOB_ADVICE);
   return sendParts(exchange, jobParts(job));
 }
 
@@ -146,7 +139,7 @@ async function remove(exchange: Exchange, query: QueryOf<typeof removeParameters
   const queue = await openToWrite(exchange, query, node);
   const removal = await removeJob(queue, id, query);
   if (removal === 'removed') return answer(exchange, { id });
-  if (removal === 'missing') throw noSuchJob(id);
+  if (removal === 'missing') throw notFound('job', id, DONE_JOB_ADVICE);
   const mayHaveHappened = removal === 'partly';
   const rest = mayHaveHappened ? ', but the other job for this id was deleted; for the running one,' : ';';
   const message = `a worker holds the job ${JSON.stringify(id)}${rest} try again when its attempt has ended, or cancel it with force=true`;
@@ -156,13 +149,8 @@ async function remove(exchange: Exchange, query: QueryOf<typeof removeParameters
 async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParameters>, node: RouteDeps): Promise<void> {
   const { wait: waitMs = RESULT_WAIT_MS, timeout: timeoutMs } = query;
   const id = idIn(query);
-  const text = await jobResult(exchange, node, {
-    prefix: prefixIn(query),
-    name: nameIn(exchange),
-    id,
-    waitMs,
-    timeoutMs,
-  });
+  const wanted = { prefix: prefixIn(query), name: nameIn(exchange), id, waitMs, timeoutMs };
+  const text = await jobResult(exchange, node, wanted);
   const fields = { id, done: text !== undefined };
   return text
     ? sendParts(exchange, objectParts(fields, { result: text }))
@@ -171,17 +159,14 @@ async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParame
 
 async function runNow(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
   const id = idIn(query);
-  if (!(await runJobNow(await openToWrite(exchange, query, node), id, query.position)))
-    throw new KvorumError('JOB_NOT_FOUND', `there is no delayed job with the id ${JSON.stringify(id)}`, {
-      field: 'id',
-    });
-  answer(exchange, { id });
+  if (await runJobNow(await openToWrite(exchange, query, node), id, query.position)) return answer(exchange, { id });
+  throw notFound('delayed job', id);
 }
 
 async function retry(exchange: Exchange, query: ChangeQuery, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   if (await retryLetter(await openToWrite(exchange, query, node), id, query.position)) return answer(exchange, { id });
-  throw new KvorumError('JOB_NOT_FOUND', `there is no dead letter with the id ${JSON.stringify(id)}`, { field: 'id' });
+  throw notFound('dead letter', id);
 }
 
 async function clear(exchange: Exchange, query: QueryOf<typeof clearParameters>, node: RouteDeps): Promise<void> {
@@ -296,8 +281,8 @@ function parseWait(encoded: string | undefined, field: string): number {
   throw invalidValue(field, encoded, '0 to 60s, with a unit; to wait longer, repeat the request');
 }
 
-function noSuchJob(id: string): KvorumError {
-  const message = `there is no job with the id ${JSON.stringify(id)}. A job that is done is deleted; ask /queues/{name}/result for it`;
+function notFound(what: string, id: string, advice = ''): KvorumError {
+  const message = `there is no ${what} with the id ${JSON.stringify(id)}${advice}`;
   return new KvorumError('JOB_NOT_FOUND', message, { field: 'id' });
 }
 

@@ -1,5 +1,5 @@
 /**
- * The age of a queue's oldest waiting job. The dashboard uses this file, too.
+ * The age of a queue's oldest waiting job, and the summary of a queue that has it. The dashboard uses this file, too.
  *
  * Jobs without a group are sorted by age within each priority. Those of groups are not: a new head moves behind newer
  * jobs, and the rest are parked by group. An index by age would be wrong beside workers of 0.7.0, so the keys under
@@ -8,9 +8,9 @@
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { wallMs } from '../../recipe.js';
-import { addedTimeIn, parkedPrefix, timeIn } from '../formats/job-keys.js';
+import { addedTimeIn, parkedPrefix, pauseKey, timeIn } from '../formats/job-keys.js';
 import type { QueueCall } from '../formats/queue-prefix.js';
-import { revisionOf, searchAt } from './job-lists.js';
+import { countJobs, revisionOf, searchAt } from './job-lists.js';
 import type { JobSearch } from './job-search.js';
 import type { QueueStore } from './queue-store.js';
 
@@ -18,9 +18,7 @@ import type { QueueStore } from './queue-store.js';
 export interface Backlog {
   /** Of the jobs without a group, and of the groups that were read. 0 if none is waiting. */
   readonly oldestWaitingMs: number;
-  /** Whether groups are left, which may have older jobs. */
-  readonly isPartial: boolean;
-  /** Where the next read continues. Empty if no groups are left. */
+  /** Where the next read continues. Empty unless groups are left, which may have older jobs. */
   readonly next: string;
 }
 
@@ -31,18 +29,26 @@ interface Part {
   readonly group?: string | undefined;
 }
 
-/** The first job of a group. */
-interface Head {
-  readonly escapedGroup: string;
-  readonly name: string;
-  readonly addedMs: number;
-}
+/** The name of a group's first job, and when that was added. */
+type Head = { readonly head: string; readonly addedMs: number };
 
 /** A bounded read ends with the page of groups that reaches one of these two limits. */
 export const BACKLOG_GROUPS_MAX = 25_000;
 const PARKED_READS_MAX = 1_000;
 const PAGE_GROUPS = 500;
 const PARKED_PAGE_ROWS = 128;
+
+/**
+ * A queue as the command and `GET /queues/NAME` show it.
+ * @param readsAllGroups lifts the bound of the search for the oldest job. It cannot be combined with a group
+ */
+export async function readSummary(call: QueueCall<QueueStore>, group?: string, readsAllGroups = false) {
+  const counts = await countJobs(call, group);
+  const paused = (await call.deps.kv.get(pauseKey(call.prefix), call.deadline.step())) !== undefined;
+  if (readsAllGroups) return { ...counts, oldestWaitingMs: await oldestWaitingMs(call), paused };
+  const { oldestWaitingMs: ageMs, next } = await boundedOldestWaiting(call, { group });
+  return { ...counts, oldestWaitingMs: ageMs, ...(next !== '' && { oldestWaitingIsPartial: true }), paused };
+}
 
 /** Reads all groups. */
 export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
@@ -66,16 +72,12 @@ export async function boundedOldestWaiting(
     const groups = await search.groups(PAGE_GROUPS + 1, next);
     next = groups.splice(PAGE_GROUPS)[0]?.name ?? '';
     groupsRead += groups.length;
-    const heads = groups.map(({ name, head = '' }) => ({
-      escapedGroup: name,
-      name: head,
-      addedMs: addedTimeIn(head) ?? nowMs,
-    }));
-    const older = (): Head[] => heads.filter(({ addedMs }) => addedMs < oldestMs);
-    oldestMs = (await oldestFreeHead(call, revision, search, older()))?.addedMs ?? oldestMs;
+    const heads = groups.map(({ name, head = '' }) => ({ group: name, head, addedMs: addedTimeIn(head) ?? nowMs }));
+    const older = () => heads.filter(({ addedMs }) => addedMs < oldestMs);
+    oldestMs = (await oldestFreeHeadMs(call, revision, search, older())) ?? oldestMs;
     // The heads that are still older are active, in a backoff or deleted, so the jobs behind them count.
     let seen: readonly [from: string, to: string | undefined] | undefined;
-    for (const { escapedGroup, addedMs } of older()) {
+    for (const { group: escapedGroup, addedMs } of older()) {
       const start = parkedPrefix(call.prefix, unescapeName(escapedGroup)).slice(queueKey(call.prefix, 'parked').length);
       if (addedMs >= oldestMs || (seen !== undefined && isBetween(start, ...seen))) continue;
       const rows = await search.parked(PARKED_PAGE_ROWS, start);
@@ -84,15 +86,18 @@ export async function boundedOldestWaiting(
       parkedReads += 1;
     }
   } while (next !== '' && groupsRead < BACKLOG_GROUPS_MAX && parkedReads < PARKED_READS_MAX);
-  return { oldestWaitingMs: nowMs - oldestMs, isPartial: next !== '', next };
+  return { oldestWaitingMs: nowMs - oldestMs, next };
 }
 
-async function oldestFreeHead(call: QueueCall<QueueStore>, revision: number, search: JobSearch, heads: Head[]) {
-  const keys = heads.map(({ name }) => queueKey(call.prefix, 'marks', name));
+/** When the oldest of these heads that is waiting was added. */
+async function oldestFreeHeadMs(call: QueueCall<QueueStore>, revision: number, search: JobSearch, heads: Head[]) {
+  const keys = heads.map(({ head }) => queueKey(call.prefix, 'marks', head));
   const marks = await call.deps.kv.getMany(keys, { revision, ...call.deadline.step() });
-  for (const head of heads.filter((_, at) => marks[at] === undefined).sort((a, b) => a.addedMs - b.addedMs)) {
+  for (const { head, addedMs } of heads
+    .filter((_, at) => marks[at] === undefined)
+    .sort((a, b) => a.addedMs - b.addedMs)) {
     // A group's key names a deleted job until the group is repaired.
-    if ((await search.waiting(1, head.name, `${head.name}\0`)).length > 0) return head;
+    if ((await search.waiting(1, head, `${head}\0`)).length > 0) return addedMs;
   }
   return undefined;
 }

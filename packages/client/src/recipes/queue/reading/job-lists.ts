@@ -142,7 +142,7 @@ export async function countJobs(call: QueueCall<QueueStore>, group?: string): Pr
     deps.countShallow({ prefix: queueKey(prefix, kind), revision, ...deadline.step() });
   const [jobs, parked, marks, active, dead, oversized] = await Promise.all([
     count('jobs'),
-    count('parked').catch(ifDenied(0)),
+    count('parked').catch(ifCode('PERMISSION_DENIED', 0)),
     count('marks'),
     heldJobs(call, revision),
     count('dead'),
@@ -162,7 +162,7 @@ async function countGroup(call: QueueCall<QueueStore>, revision: number, group: 
     call.deps.countShallow({ prefix: parkedPrefix(call.prefix, group), revision, ...call.deadline.step() }),
     search.waiting(1),
     search.delayed(1),
-    heldHead(call, revision, group),
+    heldJobs(call, revision, group),
     search.dead(Number.POSITIVE_INFINITY),
   ]);
   return { waiting: waiting.length + parked, delayed: delayed.length, active: active.length, dead: dead.length };
@@ -239,7 +239,7 @@ async function findJobs(
   { cursor = '', group }: JobListOptions,
 ): Promise<Placed[]> {
   if (state === 'active') {
-    const held = await (group === undefined ? heldJobs(call, revision) : heldHead(call, revision, group));
+    const held = await heldJobs(call, revision, group);
     return held.filter(({ place }) => place > cursor).sort((a, b) => (a.place < b.place ? -1 : 1));
   }
   const [, after = '', first = revision, thirdPass] = cursorParts.exec(cursor) ?? [];
@@ -255,12 +255,9 @@ async function findJobs(
 
 /** @param began the search leaves out waiting and delayed jobs that were written after this revision */
 export async function searchAt(call: QueueCall<QueueStore>, revision: number, group?: string, began?: number) {
-  const head = group && (await headOf(call, revision, group));
-  return new JobSearch(readerAt(call, revision), call.prefix, { group, head, began });
-}
-
-async function headOf({ deps, prefix, deadline }: QueueCall<QueueStore>, revision: number, group: string) {
-  return (await deps.kv.get(groupKey(prefix, group), { revision, ...deadline.step() }))?.text();
+  const { deps, prefix, deadline } = call;
+  const head = group && (await deps.kv.get(groupKey(prefix, group), { revision, ...deadline.step() }))?.text();
+  return new JobSearch(readerAt(call, revision), prefix, { group, head, began });
 }
 
 /** A list waits until its expired keys are deleted. That matters for marks, but results expire all the time. */
@@ -278,16 +275,13 @@ export function readerAt(call: QueueCall<QueueStore>, revision: number): KeyRead
       const isIn = (part: QueuePart): boolean => range.start.startsWith(queueKey(prefix, part));
       const keysOnly = !isIn('groups');
       const list = deps.kv.list({ prefix, ...range, limit, revision, keysOnly, lifetimes: true, ...deadline.step() });
-      const rows = await (isIn('parked') || isIn('groups') ? list.toArray().catch(ifDenied([])) : list.toArray());
+      // A role with a grant for each folder may have none for those of groups.
+      const mayBeDenied = isIn('parked') || isIn('groups');
+      const rows = await (mayBeDenied ? list.toArray().catch(ifCode('PERMISSION_DENIED', [])) : list.toArray());
       return rows.map((row) => {
         const { expiresAtMs, modRevision, createRevision } = row;
-        return {
-          key: row.keyText(),
-          expiresAtMs,
-          modRevision,
-          createRevision,
-          head: keysOnly ? undefined : row.text(),
-        };
+        const head = keysOnly ? undefined : row.text();
+        return { key: row.keyText(), expiresAtMs, modRevision, createRevision, head };
       });
     },
     async count(range) {
@@ -299,31 +293,19 @@ export function readerAt(call: QueueCall<QueueStore>, revision: number): KeyRead
   };
 }
 
-/** A role with a grant for each folder may have none for those of groups. The dashboard's errors have a code, but another class. */
-function ifDenied<Empty>(empty: Empty): (error: Error & { readonly code?: unknown }) => Empty | Promise<never> {
-  return (error) => (error.code === 'PERMISSION_DENIED' ? empty : Promise.reject(error));
-}
-
-/** A group's only active job is its head, which still counts as held after a cancel. */
-async function heldHead(call: QueueCall<QueueStore>, revision: number, group: string): Promise<Placed[]> {
-  const name = await headOf(call, revision, group);
-  if (name === undefined) return [];
-  const keys = keysOf(call.prefix, name);
-  const [mark, tries] = await call.deps.kv.getMany([keys.mark, keys.tries], { revision, ...call.deadline.step() });
-  return isHeld(mark, tries) ? [{ name, place: name }] : [];
+/** The dashboard's errors have a code, but another class. */
+function ifCode<Fallback>(code: string, fallback: Fallback) {
+  return (error: Error & { readonly code?: unknown }) => (error.code === code ? fallback : Promise.reject(error));
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
-async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number) {
+async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number, group?: string) {
   const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
   const taken = claims.flatMap((row) => {
     const token = nameIn(row.keyText(), queueKey(prefix, 'active'));
-    return token === undefined
-      ? []
-      : row
-          .text()
-          .split('/')
-          .map((name) => ({ token, name }));
+    if (token === undefined) return [];
+    const names = row.text().split('/');
+    return names.flatMap((name) => (group && keysOf(prefix, name).group !== group ? [] : { token, name }));
   });
   const keys = taken.map(({ name }) => queueKey(prefix, 'marks', name));
   const marks = await kv.getMany(keys, { revision, ...deadline.step() });
@@ -383,8 +365,6 @@ async function infoOf<T>(
 
 /** A key as it was before another one was written. Undefined if that is compacted. */
 function rowBefore({ deps, deadline }: QueueCall<QueueStore>, key: string, written: KeyValue | undefined) {
-  const reading = deps.kv.get(key, { revision: (written?.modRevision ?? 1) - 1, ...deadline.step() });
-  return reading.catch((error: Error & { code?: unknown }) =>
-    error.code === 'COMPACTED' ? undefined : Promise.reject(error),
-  );
+  const revision = (written?.modRevision ?? 1) - 1;
+  return deps.kv.get(key, { revision, ...deadline.step() }).catch(ifCode('COMPACTED', undefined));
 }

@@ -249,7 +249,7 @@ function failed(id: string, dead: KeyValue): ClientError {
   return new ClientError('JOB_FAILED', `job ${id} failed: ${error}`, {}, cause);
 }
 
-function endedWithout(id: string, notice: KeyValue): ClientError {
+export function endedWithout(id: string, notice: KeyValue): ClientError {
   const { code, message }: Partial<Record<string, unknown>> = Object(jsonOrText(notice.text()));
   if (code === 'JOB_CANCELLED') return new ClientError(code, `job ${id} was cancelled while it ran`);
   return new ClientError('RESULT_DROPPED', `${String(message)}. Do not add job ${id} again`);
