@@ -52,18 +52,18 @@ test('groups run in the order of the commits, however these are prepared and ove
   await fc.assert(property, { seed: 7, numRuns: 40 });
 });
 
-test('a commit gets behind a job whose time no order key tells, and later jobs get behind it', async (t) => {
+test('a commit gets behind a job whose time no order key tells, and later jobs get behind its jobs', async (t) => {
   const { kv, queue } = await start(t);
   await queue.add('head', { group: 'g' });
   const future = `${(Date.now() + 86_400_000).toString(36).padStart(9, '0')}${'z'.repeat(17)}00000`;
   await kv.set(`queues/q/parked/~g%:${future}:imported`, '"imported"');
   const txn = kv.txn();
-  await queue.addTo(txn, 'committed', { group: 'g' });
+  for (const value of ['committed', 'second']) await queue.addTo(txn, value, { group: 'g' });
   await txn.commit();
   await queue.add('added', { group: 'g' });
   assert.deepEqual(
     (await drained(queue)).map(({ value }) => value),
-    ['head', 'imported', 'committed', 'added'],
+    ['head', 'imported', 'committed', 'second', 'added'],
   );
   assert.equal(await kv.count(), 1);
 });

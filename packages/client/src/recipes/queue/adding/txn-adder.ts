@@ -71,7 +71,7 @@ export class TxnAdder {
   readonly #name: string;
   /** By what they read, and by whether their callers have a time limit. */
   readonly #reads = new Map<string, Batcher<WaitingCall<End>>>();
-  /** Of the last job. Jobs may have the same time and revision, and keep their order by this. */
+  /** Of the last job, or of the end of its series. Jobs may have the same time and revision, and keep their order by this. */
   #chance: number | undefined = undefined;
   /** The latest time that a job has got to go ahead. Later commits of this client keep their order behind it. */
   #aheadMs = 0;
@@ -106,7 +106,9 @@ export class TxnAdder {
     const call = { deps, prefix: end.prefix, deadline: caller.deadline };
     if (id !== undefined) await caller.inTurn?.(id);
     const state = id === undefined ? undefined : await (renewals === 0 ? readId : readFreeId)(call, id);
-    const position = { ...end, timeMs: Math.max(end.timeMs + delayMs, aheadMs), index };
+    // The index stays 0, because only a job that is added alone has its `order` key deleted when it becomes the head.
+    const chance = (end.chance + index * CHANCE_STEP) % 1;
+    const position = { ...end, timeMs: Math.max(end.timeMs + delayMs, aheadMs), chance, index: 0 };
     const name = known !== undefined && group === undefined ? known.name : nameAt(position, known?.id ?? id, group);
     const keys = keysOf(end.prefix, name);
     const [nested, guard] = [deps.kv.txn() as TxnBuilder, deps.kv.txn() as TxnBuilder];
@@ -142,7 +144,7 @@ export class TxnAdder {
     const { group } = job.settings;
     const aheadMs = group === undefined || job.renewals < 2 ? 0 : await this.#timeAhead(job, group, caller);
     const chance = ((this.#chance ?? this.#deps.random.next()) + CHANCE_STEP) % 1;
-    this.#chance = chance;
+    this.#chance = chance + ((job.series?.length ?? 1) - 1) * CHANCE_STEP;
     return { ...(await this.#end(job.settings, caller)), chance, aheadMs };
   }
 
