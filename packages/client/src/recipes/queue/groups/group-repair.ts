@@ -106,8 +106,9 @@ async function missingJobs({ deps: { kv }, prefix }: QueueCall, names: string[])
 /** Advances each group whose key names one of these jobs, if that is gone, and no worker holds it. */
 export async function repairGroups(call: QueueCall<ProducerDeps>, jobs: JobKeys[], tries = TRIES): Promise<void> {
   const stuck = (await Promise.all(jobs.map((keys) => readStuck(call, keys)))).flat();
-  const advances = await readAdvances(call, stuck);
-  const repairs = stuck.flatMap((head, at) => (advances[at]?.revision ? { ...head, advance: advances[at] } : []));
+  const heads = stuck.map(({ keys }) => keys);
+  const advances = await readAdvances(call, heads);
+  const repairs = stuck.flatMap((head, at) => (advances[at]?.head ? { ...head, advance: advances[at] } : []));
   const chunks = chunksOf(repairs, ({ keys, leftovers, advance: { size } }) => ({
     operations: size.operations + leftovers.length + 1,
     characters: size.characters + 10 * keys.uncounted.length,

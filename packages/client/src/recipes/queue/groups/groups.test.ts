@@ -290,12 +290,18 @@ test('many groups end together, also if a fast clock has placed one of their hea
   assert.deepEqual([values.length, errors], [19, []]);
 });
 
-test('a group goes on if its key was written after its head, as by an import', async (t) => {
+test('the end of a second head advances nothing, also if an import wrote it with the key of its group', async (t) => {
   const { kv, queue } = await start(t);
-  for (const group of range(9)) await queue.addMany([1, 2], { group: `g${group}` });
-  for (const row of await kv.list({ prefix: 'queues/q/groups/' }).toArray()) await kv.set(row.key, row.value);
-  const [values, errors] = [[] as unknown[], [] as unknown[]];
-  void queue.work(({ value }) => void values.push(value), { concurrency: 10, onError: (error) => errors.push(error) });
-  await kv.advance(0);
-  assert.deepEqual([values.length, errors, await kv.count()], [18, [], 1]);
+  await queue.addMany(['head', 'parked'], { group: 'g' });
+  const [second, key] = [`${'0'.repeat(31)}:second%:g`, 'queues/q/groups/g'];
+  await kv
+    .txn()
+    .set(`queues/q/jobs/${second}`, '"second"')
+    .set(key, (await kv.get(key))?.value ?? '')
+    .commit();
+  const [first, head] = [await next(queue), await next(queue)];
+  await first.done();
+  assert.deepEqual([first.value, await queue.take({ wait: 0 })], ['second', undefined]);
+  await head.done();
+  assert.equal((await next(queue)).value, 'parked');
 });

@@ -45,18 +45,11 @@ import { type ProducerDeps, type QueueCall } from '../formats/queue-prefix.js';
 export interface Advance {
   readonly prefix: string;
   readonly group: string;
-  /** The modRevision of the group's key. 0 if that is missing, as during an import. */
-  readonly revision: number;
+  /** The value of the group's key. Undefined if that is missing, as during an import. */
+  readonly head: string | undefined;
   /** The first parked job, its keys as the head, and the `order` key that it may have. */
   readonly next: { readonly row: KeyValue; readonly keys: JobKeys; readonly order: string | undefined } | undefined;
   readonly size: Size;
-}
-
-/** A job that is about to leave its group. */
-interface Head {
-  readonly keys: JobKeys;
-  /** A guess of the modRevision of the group's key, which saves a read. If it is wrong, the advance fails. */
-  readonly revision?: number;
 }
 
 /** A position behind the waiting jobs and the parked ones. Most of those have no `order` keys, so one key keeps their latest time. */
@@ -72,34 +65,35 @@ export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> 
   return { ...end, revision, timeMs: (succeeded && timeIn(results[0]?.text() ?? '')) || end.timeMs };
 }
 
-/** One for each job. Undefined if its group has another head. */
-export async function readAdvances(call: QueueCall<ProducerDeps>, heads: Head[]): Promise<(Advance | undefined)[]> {
+/**
+ * One for each job. Undefined if its group has another head.
+ * @param assumesNamed saves the reads of the groups' keys. If one does not name its job, that advance fails.
+ */
+export async function readAdvances(
+  call: QueueCall<ProducerDeps>,
+  heads: JobKeys[],
+  assumesNamed = false,
+): Promise<(Advance | undefined)[]> {
   if (heads.length === 0) return [];
   const { deps, prefix, deadline } = call;
-  const groups = heads.map(({ keys: { group = '' } }) => group);
-  const readKey = ({ revision }: Head, at: number) =>
-    revision === undefined ? deps.kv.get(groupKey(prefix, groups[at] ?? ''), deadline.step()) : undefined;
-  const [rows, end, ...groupKeys] = await Promise.all([
-    firstParked(call, groups),
-    readEnd(call, 0),
-    ...heads.map(readKey),
-  ]);
-  return heads.map(({ keys: { name, group = '', job }, revision }, index) => {
-    const [named, row] = [groupKeys[index], rows[index]];
-    if (named !== undefined && named.text() !== name) return undefined;
+  const groups = heads.map(({ group = '' }) => group);
+  const naming = assumesNamed
+    ? []
+    : deps.kv.getMany(
+        groups.map((group) => groupKey(prefix, group)),
+        deadline.step(),
+      );
+  const [rows, end, groupKeys] = await Promise.all([firstParked(call, groups), readEnd(call, 0), naming]);
+  return heads.map(({ name, group = '', job }, index) => {
+    const [head, row] = [assumesNamed ? name : groupKeys[index]?.text(), rows[index]];
+    if (head !== undefined && head !== name) return undefined;
     const position = { ...end, timeMs: Math.max(end.timeMs, timeIn(name) ?? 0), index };
     const parked = row && keysOf(prefix, row.keyText().slice(queueKey(prefix, 'parked').length));
     const keys = parked && keysOf(prefix, headNameAt(position, parked));
     const order = parked && isAddedAlone(parked.name) ? parked.order : undefined;
-    const characters = 9 * (keys?.job ?? job).length + (row?.value.length ?? 0);
+    const characters = 10 * (keys?.job ?? job).length + (row?.value.length ?? 0);
     const size = { operations: order === undefined ? 4 : 5, characters };
-    return {
-      prefix,
-      group,
-      revision: revision ?? named?.modRevision ?? 0,
-      next: row && keys && { row, keys, order },
-      size,
-    };
+    return { prefix, group, head, next: row && keys && { row, keys, order }, size };
   });
 }
 
@@ -120,9 +114,10 @@ async function firstParked({ deps: { kv }, prefix, deadline }: QueueCall<Produce
 }
 
 /** Makes the transaction fail if the group has changed since it was read. */
-export function writeAdvance(txn: Txn, { prefix, group, revision, next }: Advance): void {
+export function writeAdvance(txn: Txn, { prefix, group, head, next }: Advance): void {
   const [key, parked] = [groupKey(prefix, group), parkedPrefix(prefix, group)];
-  txn.if(key, 'modRevision', '=', revision);
+  if (head === undefined) txn.if(key, 'version', '=', 0);
+  else txn.if(key, 'value', '=', head);
   if (next === undefined) return void (txn as TxnBuilder).ifAll([parked, `${parked}~`], 'version', '=', 0).delete(key);
   const { row, keys, order } = next;
   txn.if(row.key, 'modRevision', '=', row.modRevision).delete(row.key);

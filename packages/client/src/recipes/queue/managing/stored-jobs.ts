@@ -95,8 +95,8 @@ export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string, wh
       txn.set(keys.notice, JSON.stringify({ code: 'JOB_CANCELLED' }), { ttl: CANCEL_NOTICE_TTL });
       if (keys.group !== undefined) txn.set(keys.tries, '');
     } else if (keys.group !== undefined) {
-      const [advance] = await readAdvances(call, [{ keys }]);
-      if (advance?.revision) writeAdvance(txn, advance);
+      const [advance] = await readAdvances(call, [keys]);
+      if (advance?.head) writeAdvance(txn, advance);
     }
     const { succeeded, results, cleanUp } = await commitRemoval(kv, txn, [keys], deadline);
     await cleanUp;

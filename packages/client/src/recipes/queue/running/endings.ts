@@ -124,9 +124,8 @@ export class Endings {
   async #readAdvances(heads: readonly Head[]): Promise<void> {
     const { hold } = heads.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
     try {
-      // A job and the key of its group are written together, unless they were imported.
-      const jobs = heads.map(({ hold: { keys, row } }) => ({ keys, revision: row.modRevision }));
-      const advances = hold && (await readAdvances(callFor(this.#deps, hold), jobs));
+      const jobs = heads.map((each) => each.hold.keys);
+      const advances = hold && (await readAdvances(callFor(this.#deps, hold), jobs, true));
       for (const [at, { resolve }] of heads.entries()) resolve(advances?.[at]);
     } catch (error) {
       for (const { reject } of heads) reject(error);
@@ -185,9 +184,10 @@ export class Endings {
   /** Whether the ending may have failed because a job was added to its group, or removed. */
   async #hasNewAdvance(ending: Ending): Promise<boolean> {
     const { hold, advance: before } = ending;
-    const [advance] = await readAdvances(callFor(this.#deps, hold), [{ keys: hold.keys }]);
+    const [advance] = await readAdvances(callFor(this.#deps, hold), [hold.keys]);
     ending.advance = advance;
-    return advance?.revision !== before?.revision || advance?.next?.row.keyText() !== before?.next?.row.keyText();
+    const readOf = (each?: Advance) => each && [each.head, each.next?.row.keyText(), each.next?.row.modRevision];
+    return JSON.stringify(readOf(advance)) !== JSON.stringify(readOf(before));
   }
 
   #tidy(hold: Hold, revision: number): Promise<void> {
