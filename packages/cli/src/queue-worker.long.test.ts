@@ -51,7 +51,7 @@ describe('kvorum queue work', { skip, concurrency: 2 }, () => {
       [digits(1_048_577), 'has 1048577 bytes'],
       ['echo /w== | base64 -d', 'is not UTF-8'],
     ] as const) {
-      await assert.rejects(resultOf(script), { code: 'JOB_NOT_FOUND' });
+      await assert.rejects(resultOf(script), { code: 'RESULT_DROPPED' });
       await worker.printed(`kvorum: job ${script}: the job is done, but its result was not stored: the output ${why}`);
     }
     await assert.rejects(resultOf('echo 1; exit 3'), { code: 'JOB_FAILED' });
