@@ -48,7 +48,7 @@ async function start(t: TestContext) {
     new Promise<IncomingMessage>((resolve, reject) => {
       const headers = user === undefined ? more : { ...more, Authorization: `Bearer ${tokenOf(user)}` };
       // Unlike a value, a job cannot be empty.
-      const body = path.endsWith('/jobs') ? '1' : undefined;
+      const body = method === 'POST' && path.endsWith('/jobs') ? '1' : undefined;
       request(`http://${address}${path}`, { method, headers, agent: false }, resolve).on('error', reject).end(body);
     });
   const call = async (...asked: Parameters<typeof open>) => {
@@ -84,7 +84,7 @@ test('every route refuses callers without its right, before it reads parameters 
       const keys = target
         .replace('?expire', '?expire=1s')
         .replace(/\/(job|result|retry|run-now)$/, '$&?id=7')
-        .replace(/\/clear$/, '$&?state=dead');
+        .replace(method === 'POST' ? /\/clear$/ : /\/jobs$/, '$&?state=dead');
       assert.equal(
         (await call(isForKeys ? 'ann' : `no-${row.access}`, method, isForKeys ? keys : bad)).status,
         403,
