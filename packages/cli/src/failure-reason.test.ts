@@ -278,7 +278,7 @@ WARNING:root:closed the pool
   [
     'Python: a logged traceback, and later a kill',
     137,
-    'INFO:root:loading page 7',
+    '',
     `ERROR:root:first try failed
 Traceback (most recent call last):
   File "/app/killed.py", line 3, in <module>

@@ -33,8 +33,11 @@ export function failureReason(stderr: string, exitCode: number): string {
   const at = exceptionAt(lines);
   const logAt = lines.findIndex((line, index) => index > at && LOG_LINE.test(line));
   // A program that went on logging, and was then killed, has handled its exception.
-  if (at === -1 || (logAt !== -1 && exitCode > SIGNAL_CODES_START))
-    return lines.findLast((line) => !AFTER_CAUSE.test(line)) ?? oneLine(lines);
+  const isKilled = exitCode > SIGNAL_CODES_START;
+  if (at === -1 || (logAt !== -1 && isKilled)) {
+    const lastLine = lines.findLast((line) => !AFTER_CAUSE.test(line)) ?? oneLine(lines);
+    return isKilled && isRoutineLog(lastLine) ? '' : lastLine;
+  }
   const message = lines.slice(at, logAt === -1 ? undefined : logAt);
   const lastAt = lines.findLastIndex((line) => !AFTER_CAUSE.test(line) && !isRoutineLog(line));
   const last = lines[lastAt] ?? '';

@@ -24,7 +24,7 @@ export interface ShowFlags {
 export const JOBS_SHOWN = 5;
 const KEYS_PER_REQUEST = 200;
 const NONE_ACTIVE = [
-  'Jobs are waiting, but none is active. Check that a worker is running for this queue.',
+  'Jobs are waiting, but none is active. Check that a worker is running for this queue. After a worker has died, a group can wait for 25 s more.',
   "Jobs also wait for a worker's rate limit, and behind a delayed job of their group.",
 ];
 

@@ -31,6 +31,8 @@ async function withClocks(t: TestContext) {
   // This call reads the client's clock before it fails, and before the node can read its own.
   await assert.rejects(queue.repeat('r', 0, { cron: '0 0 31 2 *' }), { code: 'INVALID_ARGUMENT' });
   await queue.pause();
+  // The tests advance by short times, which must not cross the tick of a cron pattern.
+  await rig.node.advance(70_000 - (wallMs.call(clocks[0] ?? assert.fail()) % 60_000));
   const stored = async () => (await kv.get(KEY))?.json<{ nextAtMs: number }>() ?? assert.fail();
   return {
     ...rig,
