@@ -305,3 +305,14 @@ test('the end of a second head advances nothing, also if an import wrote it with
   await head.done();
   assert.equal((await next(queue)).value, 'parked');
 });
+
+test('groups go on if their keys were written after their heads, as by an import', async (t) => {
+  const { kv, queue } = await start(t);
+  for (const group of range(9)) await queue.addMany([1, 2, 3], { group: `g${group}` });
+  for (const _ of range(9)) await (await next(queue)).done();
+  for (const row of await kv.list({ prefix: 'queues/q/groups/' }).toArray()) await kv.set(row.key, row.value);
+  const [values, errors] = [[] as unknown[], [] as unknown[]];
+  void queue.work(({ value }) => void values.push(value), { concurrency: 10, onError: (error) => errors.push(error) });
+  await kv.advance(0);
+  assert.deepEqual([values.length, errors, await kv.count()], [18, [], 1]);
+});

@@ -47,6 +47,8 @@ export interface Advance {
   readonly group: string;
   /** The value of the group's key. Undefined if that is missing, as during an import. */
   readonly head: string | undefined;
+  /** The likely modRevision of that key, which a node compares faster than a value. */
+  readonly revision: number | undefined;
   /** The first parked job, its keys as the head, and the `order` key that it may have. */
   readonly next: { readonly row: KeyValue; readonly keys: JobKeys; readonly order: string | undefined } | undefined;
   readonly size: Size;
@@ -67,25 +69,25 @@ export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> 
 
 /**
  * One for each job. Undefined if its group has another head.
- * @param assumesNamed saves the reads of the groups' keys. If one does not name its job, that advance fails.
+ * @param writtenAt the modRevision of each job. It saves reading the groups' keys: if one names another job, that advance fails.
  */
 export async function readAdvances(
   call: QueueCall<ProducerDeps>,
   heads: JobKeys[],
-  assumesNamed = false,
+  writtenAt?: readonly number[],
 ): Promise<(Advance | undefined)[]> {
   if (heads.length === 0) return [];
   const { deps, prefix, deadline } = call;
   const groups = heads.map(({ group = '' }) => group);
-  const naming = assumesNamed
-    ? []
-    : deps.kv.getMany(
-        groups.map((group) => groupKey(prefix, group)),
-        deadline.step(),
-      );
-  const [rows, end, groupKeys] = await Promise.all([firstParked(call, groups), readEnd(call, 0), naming]);
-  return heads.map(({ name, group = '', job }, index) => {
-    const [head, row] = [assumesNamed ? name : groupKeys[index]?.text(), rows[index]];
+  const named = writtenAt === undefined ? groups.map((group) => groupKey(prefix, group)) : [];
+  const [rows, end, groupKeys] = await Promise.all([
+    firstParked(call, groups),
+    readEnd(call, 0),
+    deps.kv.getMany(named, deadline.step()),
+  ]);
+  return heads.map((own, index) => {
+    const { name, group = '', job } = own;
+    const [head, row] = [writtenAt === undefined ? groupKeys[index]?.text() : name, rows[index]];
     if (head !== undefined && head !== name) return undefined;
     const position = { ...end, timeMs: Math.max(end.timeMs, timeIn(name) ?? 0), index };
     const parked = row && keysOf(prefix, row.keyText().slice(queueKey(prefix, 'parked').length));
@@ -93,7 +95,9 @@ export async function readAdvances(
     const order = parked && isAddedAlone(parked.name) ? parked.order : undefined;
     const characters = 10 * (keys?.job ?? job).length + (row?.value.length ?? 0);
     const size = { operations: order === undefined ? 4 : 5, characters };
-    return { prefix, group, head, next: row && keys && { row, keys, order }, size };
+    // Only a moved job has no `order` key. It was written with the key of its group, unless both were imported.
+    const revision = own.order === undefined ? writtenAt?.[index] : undefined;
+    return { prefix, group, head, revision, next: row && keys && { row, keys, order }, size };
   });
 }
 
@@ -114,10 +118,11 @@ async function firstParked({ deps: { kv }, prefix, deadline }: QueueCall<Produce
 }
 
 /** Makes the transaction fail if the group has changed since it was read. */
-export function writeAdvance(txn: Txn, { prefix, group, head, next }: Advance): void {
+export function writeAdvance(txn: Txn, { prefix, group, head, revision, next }: Advance): void {
   const [key, parked] = [groupKey(prefix, group), parkedPrefix(prefix, group)];
   if (head === undefined) txn.if(key, 'version', '=', 0);
-  else txn.if(key, 'value', '=', head);
+  else if (revision === undefined) txn.if(key, 'value', '=', head);
+  else txn.if(key, 'modRevision', '=', revision);
   if (next === undefined) return void (txn as TxnBuilder).ifAll([parked, `${parked}~`], 'version', '=', 0).delete(key);
   const { row, keys, order } = next;
   txn.if(row.key, 'modRevision', '=', row.modRevision).delete(row.key);

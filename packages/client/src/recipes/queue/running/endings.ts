@@ -125,7 +125,8 @@ export class Endings {
     const { hold } = heads.find((each) => each.hold.claim.history === this.#deps.history()) ?? {};
     try {
       const jobs = heads.map((each) => each.hold.keys);
-      const advances = hold && (await readAdvances(callFor(this.#deps, hold), jobs, true));
+      const writtenAt = heads.map((each) => each.hold.row.modRevision);
+      const advances = hold && (await readAdvances(callFor(this.#deps, hold), jobs, writtenAt));
       for (const [at, { resolve }] of heads.entries()) resolve(advances?.[at]);
     } catch (error) {
       for (const { reject } of heads) reject(error);
@@ -186,7 +187,8 @@ export class Endings {
     const { hold, advance: before } = ending;
     const [advance] = await readAdvances(callFor(this.#deps, hold), [hold.keys]);
     ending.advance = advance;
-    const readOf = (each?: Advance) => each && [each.head, each.next?.row.keyText(), each.next?.row.modRevision];
+    const readOf = (each?: Advance) =>
+      each && [each.head, each.revision, each.next?.row.keyText(), each.next?.row.modRevision];
     return JSON.stringify(readOf(advance)) !== JSON.stringify(readOf(before));
   }
 
