@@ -206,6 +206,11 @@ export function headNameAt(place: Omit<Position, 'chance'>, { name, id, group }:
   return nameAt({ ...place, chance, index: MOVED_INDEX + place.index }, id, group);
 }
 
+/** Whether the job was parked, and has become the head of its group. Only such a job of a group has no `order` key. */
+export function isMovedHead({ group, order }: JobKeys): boolean {
+  return group !== undefined && order === undefined;
+}
+
 export function isAddedAlone(name: string): boolean {
   return name.startsWith(ALONE, POSITION_DIGITS - ALONE.length);
 }

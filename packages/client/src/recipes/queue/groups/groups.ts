@@ -31,6 +31,7 @@ import {
   groupKey,
   headNameAt,
   isAddedAlone,
+  isMovedHead,
   type JobKeys,
   keysOf,
   parkedPrefix,
@@ -95,8 +96,8 @@ export async function readAdvances(
     const order = parked && isAddedAlone(parked.name) ? parked.order : undefined;
     const characters = 10 * (keys?.job ?? job).length + (row?.value.length ?? 0);
     const size = { operations: order === undefined ? 4 : 5, characters };
-    // Only a moved job has no `order` key. It was written with the key of its group, unless both were imported.
-    const revision = own.order === undefined ? writtenAt?.[index] : undefined;
+    // A moved job was written with the key of its group, unless both were imported.
+    const revision = isMovedHead(own) ? writtenAt?.[index] : undefined;
     return { prefix, group, head, revision, next: row && keys && { row, keys, order }, size };
   });
 }

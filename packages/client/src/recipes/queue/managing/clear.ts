@@ -10,7 +10,7 @@ import { throwFirstError } from '../../../kv/many.js';
 import { needsNewRead } from '../../recipe.js';
 import { chunksOf, type Size } from '../helpers/batches.js';
 import { repairGroups } from '../groups/group-repair.js';
-import { type JobKeys, keysOf, keysToDelete } from '../formats/job-keys.js';
+import { isMovedHead, type JobKeys, keysOf, keysToDelete } from '../formats/job-keys.js';
 import { revisionOf, searchAt } from '../reading/job-lists.js';
 import type { Found } from '../reading/job-search.js';
 import { commitRemoval } from '../adding/order-keys.js';
@@ -113,8 +113,8 @@ async function deleteJobs(
 }
 
 /** A parked job is written again when it becomes the head, so only its pointer tells when it was added. */
-function isMoved({ group, order }: JobKeys, state: Kind): boolean {
-  return state === 'waiting' && group !== undefined && order === undefined;
+function isMoved(keys: JobKeys, state: Kind): boolean {
+  return state === 'waiting' && isMovedHead(keys);
 }
 
 function deletedKeys(keys: JobKeys, state: Kind): string[] {
