@@ -14,7 +14,7 @@ os.hostname = () => HOST;
 syncBuiltinESMExports();
 useNode();
 
-const runs = `running for SECONDS started TIME host ${HOST}, process ${process.pid} due TIME`;
+const runs = `running for SECONDS started TIME worker ${HOST}, process ${process.pid} due TIME`;
 const pressOf = (page, hasText, name) => jobs(page).filter({ hasText }).getByRole('button', { name }).click();
 const outcome = (page, hasText) => page.locator('.outcome', { hasText }).waitFor();
 

@@ -59,7 +59,7 @@ test('a queue in a sharded keyspace shows its jobs by state, with whole errors',
   ]);
   await checkLooks(page, 'queue-delayed');
   assert.deepEqual(await show(page, 'Active', 'running'), [
-    `running running for SECONDS started TIME host ${hostname()}, process ${process.pid} due TIME attempt 1 Cancel {"to":"eve@example.org"}`,
+    `running running for SECONDS started TIME worker ${hostname()}, process ${process.pid} due TIME attempt 1 Cancel {"to":"eve@example.org"}`,
   ]);
   assert.deepEqual(await show(page, 'Repeating', 'at/night'), [
     'at/night 30 2 * * * (Europe/Berlin) next TIME 9007199254740993',

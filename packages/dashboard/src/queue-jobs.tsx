@@ -1,4 +1,5 @@
 /** The jobs of a queue in one state, page by page, and one job by its id. */
+import { workerText } from '@kvorum/client/internal/recipes/queue/formats/claim-token.js';
 import { exactJson } from '@kvorum/client/internal/base/json-integers.js';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import type { JobKeys } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
@@ -179,7 +180,7 @@ function factsOf(job: Job): string[] {
     // The worker's clock may be ahead of the browser's.
     startedAtMs && `running for ${duration(Math.max(0, Date.now() - startedAtMs))}`,
     startedAtMs && `started ${dateAndTime(startedAtMs)}`,
-    worker && `host ${showKey({ key: worker.host })}, process ${worker.pid}`,
+    worker && `worker ${showKey({ key: workerText(worker) })}`,
     state !== 'dead' && dueAtMs && `due ${dateAndTime(dueAtMs)}`,
     failedAtMs && `failed ${dateAndTime(failedAtMs)}`,
     priority > 0 && `priority ${priority}`,

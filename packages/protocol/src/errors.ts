@@ -232,6 +232,16 @@ export const errorTable = {
    */
   JOB_ACTIVE: { http: 409, grpc: 9, retryable: false },
   /**
+   * A worker over HTTP no longer holds the job: it was not extended in time, or its attempt has ended.
+   * @advice Stop working on it, because another worker may have it. Extend sooner, or take jobs with a longer `timeout`.
+   */
+  JOB_LOST: { http: 409, grpc: 9, retryable: false },
+  /**
+   * `POST /rate-limits` has refused the call, and has not counted it.
+   * @advice Wait for the time in the header `Retry-After`.
+   */
+  RATE_LIMITED: { http: 429, grpc: 8, retryable: false },
+  /**
    * The change of members would weaken the cluster, or is not possible.
    * @advice Follow the message; usually, [start another node](membership.md#stop-leave-remove) first.
    */

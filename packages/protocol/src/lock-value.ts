@@ -1,7 +1,7 @@
 /**
  * Reads the value of a lock's key, such as `{"limit":5,"host":"web-1","pid":4711,"askedAt":"2027-01-08T10:00:00.000Z"}`.
  * The fields have this order, so that a preview of the value is enough. A client on another platform may leave out the
- * host and the pid. Clients up to 0.6.0 store an empty value.
+ * host and the pid. A caller over HTTP has its address, and no pid. Clients up to 0.6.0 store an empty value.
  */
 
 /** 1 for a value that names no limit. */
@@ -11,8 +11,8 @@ export function limitIn(text: string): number {
 
 /** The process in a value, for people. Undefined if it names none. */
 export function processIn(text: string): string | undefined {
-  const [, host, pid] = /"host":"([^"]*)","pid":(\d+),/.exec(text) ?? [];
-  return host === undefined ? undefined : `${host} pid ${pid}`;
+  const [, host, pid] = /"host":"([^"]*)",(?:"pid":(\d+),|"askedAt")/.exec(text) ?? [];
+  return pid === undefined ? host : `${host} pid ${pid}`;
 }
 
 /** When the lock was asked for, by the clock of the caller. Undefined if the value does not say. */

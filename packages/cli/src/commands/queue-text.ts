@@ -1,4 +1,5 @@
 /** What `kvorum queue` prints for people. Names, ids, values and errors come from programs, so all are escaped. */
+import { workerText } from '@kvorum/client/internal/recipes/queue/formats/claim-token.js';
 import type { JobInfo, QueueCounts, RepeatingJob } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/formats/stored-values.js';
@@ -130,7 +131,7 @@ function showValue(job: JobInfo): string | undefined {
 }
 
 function showWorker({ worker }: JobInfo): string | undefined {
-  return worker && `${showText(worker.host)}, process ${worker.pid}`;
+  return worker && showText(workerText(worker));
 }
 
 /** The start is by the worker's clock, which can be ahead of this one. */

@@ -79,6 +79,8 @@ const MARGIN_PART = 1 / 10;
 /** The delay after a failed keep-alive, as a fraction of `ttlMs`. */
 const PAUSE_PART = 1 / 50;
 const PAUSE_MS_MAX = 1_000;
+/** Until this fraction of `ttlMs` has passed, `refresh` sends no keep-alive. */
+const FRESH_PART = 1 / 100;
 /** The delay after a failed attempt to revoke a lease that has run out. */
 const REVOKE_PAUSE_MS = 100;
 /** How often to check whether the machine was suspended: timers may stop meanwhile. */
@@ -141,9 +143,13 @@ export class Leases {
 
   /** Stops the keep-alives of a lease without revoking it. Its signal aborts with `reason`. */
   static pause(lease: Lease, reason: unknown): SpareLease {
-    if (!(lease instanceof KeptLease)) throw new Error('bug in kvorum, please report it: this is no lease of a client');
-    lease.end(reason);
-    return { id: lease.id, ttlMs: lease.ttlMs, lived: lease.lived };
+    kept(lease).end(reason);
+    return { id: lease.id, ttlMs: lease.ttlMs, lived: kept(lease).lived };
+  }
+
+  /** For a lease that another program takes over: gives it its whole ttl, unless it still has nearly all of it. */
+  static refresh(lease: Lease): Promise<void> {
+    return kept(lease).refresh();
   }
 
   /** Keeps a paused lease alive again. @param verbs as for `grant` */
@@ -318,6 +324,11 @@ class KeptLease implements Lease {
     this.#keepAliveIn(Math.min(this.ttlMs * KEEP_ALIVE_PART, KEEP_ALIVE_MS_MAX) - msSince(sent, this.#deps.clock));
   }
 
+  async refresh(): Promise<void> {
+    if (msSince(this.#lived, this.#deps.clock) > this.ttlMs * FRESH_PART)
+      this.livesFrom(await this.#call(kvMethods.keepAliveLease, {}));
+  }
+
   /** Called after timers were delayed. */
   catchUp(): void {
     if (this.#leftMs() <= 0) this.#abandon();
@@ -409,6 +420,11 @@ class KeptLease implements Lease {
     await singleCall(verbs, { path, encode, target: this.id }, options);
     return sent;
   }
+}
+
+function kept(lease: Lease): KeptLease {
+  if (lease instanceof KeptLease) return lease;
+  throw new Error('bug in kvorum, please report it: this is no lease of a client');
 }
 
 /** `toJSON` is not enumerable, so that the result still equals a plain object. */

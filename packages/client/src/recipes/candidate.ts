@@ -1,10 +1,11 @@
 /** One call that waits for a lock or a leadership. */
 import { Deferred } from '../base/deferred.js';
+import type { Lease } from '../kv/leases.js';
 import type { Registration } from './ownership-keys.js';
 
 /** How the wait of a candidate ends. */
 export type Outcome =
-  | { readonly kind: 'owner'; readonly key: string; readonly token: number }
+  | { readonly kind: 'owner'; readonly key: string; readonly token: number; readonly lease: Lease }
   /** Its turn has come in a semaphore, but it shares its lease. */
   | { readonly kind: 'admitted' }
   /** Its time is over, and a server has shown that another candidate is before it. */

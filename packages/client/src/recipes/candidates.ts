@@ -390,7 +390,7 @@ export class Candidates {
     checkOwnKey(this.#deps, key, this.#options.ttlMs, candidate.ownership.signal, onGone);
     this.#owner = candidate;
     this.#endMs = Number.POSITIVE_INFINITY;
-    candidate.outcome.resolve({ kind: 'owner', key, token });
+    candidate.outcome.resolve({ kind: 'owner', key, token, lease: keys.lease });
   }
 
   #refuseLate(): void {

@@ -1,6 +1,6 @@
 /** Distributed locks. */
 import { checkOptions } from '../base/call-options-check.js';
-import { Ownership, acquire, ownershipOptionNames, type OwnershipOptions } from './ownership.js';
+import { Ownership, acquire, type Held, ownershipOptionNames, type OwnershipOptions } from './ownership.js';
 import { traced } from '../base/spans.js';
 import { checkCount, type RecipeDeps, wallMs } from './recipe.js';
 
@@ -24,16 +24,17 @@ export class Lock extends Ownership {
 }
 
 export async function lock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Lock> {
-  const held = await traced('lock', deps, async () => {
-    checkOptions(options, optionNames);
-    const { limit = 1, ttl, wait, signal } = options;
-    const askedAt = new Date(wallMs(deps)).toISOString();
-    // `lock-value.ts` of the protocol reads the fields in this order.
-    const { host, pid } = deps.process ?? {};
-    const value = JSON.stringify({ limit: checkCount('limit', limit), host, pid, askedAt });
-    return acquire(deps, { kind: 'lock', name, value, limit }, { ttl, wait, signal });
-  });
-  return new Lock({ kind: 'lock', name }, held);
+  return new Lock({ kind: 'lock', name }, await traced('lock', deps, () => acquireLock(deps, name, options)));
+}
+
+export async function acquireLock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Held> {
+  checkOptions(options, optionNames);
+  const { limit = 1, ttl, wait, signal } = options;
+  const askedAt = new Date(wallMs(deps)).toISOString();
+  // `lock-value.ts` of the protocol reads the fields in this order.
+  const { host, pid } = deps.process ?? {};
+  const value = JSON.stringify({ limit: checkCount('limit', limit), host, pid, askedAt });
+  return acquire(deps, { kind: 'lock', name, value, limit }, { ttl, wait, signal });
 }
 
 export async function withLock<T>(

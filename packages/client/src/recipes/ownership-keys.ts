@@ -9,8 +9,9 @@
  * - `lock-order/NAME/at/PLACE` replaces it if the candidate has to wait. Places count down as revisions go up, so the
  *   next key in the index is the candidate before.
  *
- * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. Stored data of early
- * versions can have candidates without an entry. Their IDs sort before {@link INDEXED}, and those keys are listed.
+ * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. etcd's Lock service with
+ * the name `locks/NAME` writes candidates without an entry, as early versions did. Their IDs sort before {@link INDEXED},
+ * and those keys are listed.
  *
  * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Its entries are only read by plain locks. That
  * of its waiters stays `new`. When the key of such an entry is gone, a plain lock lists all keys.
@@ -94,7 +95,7 @@ export class OwnershipKeys {
   readonly lease: Lease;
   /** Of the keys of all candidates. */
   readonly prefix: string;
-  readonly #kv: Keys;
+  readonly #kv: RecipeDeps['kv'];
   readonly #txn: Keys['txn'];
   readonly #index: string;
   readonly #idPrefix: string;

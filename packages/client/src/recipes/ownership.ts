@@ -8,6 +8,7 @@ import { ClientError } from '../base/errors.js';
 import type { Duration } from '../base/quantity.js';
 import { type SpanSource, traced } from '../base/spans.js';
 import { durationMs } from '../kv/call-options.js';
+import type { Lease } from '../kv/leases.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, type Outcome } from './candidate.js';
 import { Candidates } from './candidates.js';
@@ -60,6 +61,8 @@ export interface Held extends SpanSource {
   /** As it is stored, so that it can guard a transaction below another prefix. */
   readonly key: Uint8Array;
   readonly token: number;
+  /** Later candidates of this client may share it. */
+  readonly lease: Lease;
   readonly signal: AbortSignal;
   readonly end: () => Promise<void>;
 }
@@ -142,7 +145,15 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
     if (outcome.kind === 'owner') {
       const key = deps.prefix.key(outcome.key);
       const [{ keyspace, spans, closer }, { signal: held }] = [deps, candidate.ownership];
-      return { keyspace, spans, key, token: outcome.token, signal: held, end: () => closer.finish(end) };
+      return {
+        keyspace,
+        spans,
+        key,
+        token: outcome.token,
+        lease: outcome.lease,
+        signal: held,
+        end: () => closer.finish(end),
+      };
     }
     isPatient ||= waiting.candidate.registration !== undefined;
     if (outcome.kind === 'lost') continue;

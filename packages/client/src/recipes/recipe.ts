@@ -11,10 +11,15 @@ import type { Lease } from '../kv/leases.js';
 import type { SpareLease, SpareLeases } from '../kv/spare-leases.js';
 import type { VerbDeps } from '../kv/verb-deps.js';
 import type { History } from '../servers/history.js';
+import type { WatchBatch, WatchOptions } from '../watch/watch-types.js';
 import type { Keys } from './keys.js';
+import type { JobWorker } from './queue/formats/claim-token.js';
 
+/** A client has all of this, and so has a node, which runs recipes for its HTTP routes. */
 export interface RecipeDeps extends LockDeps {
-  readonly kv: Keys;
+  readonly kv: Pick<Keys, 'get' | 'getMany' | 'list' | 'count' | 'set' | 'delete' | 'increment' | 'txn' | 'lease'> & {
+    watch(options: WatchOptions): AsyncIterable<WatchBatch>;
+  };
   /** Counts the keys with a prefix, except those with a further slash: they belong to a recipe with a longer name. */
   readonly countShallow: (
     options: CallOptions & { readonly prefix: string; readonly revision: number },
@@ -51,8 +56,10 @@ export interface RecipeDeps extends LockDeps {
   readonly view?: View | undefined;
 }
 
-/** What only locks and elections need. */
-export interface LockDeps extends Pick<ClientDeps, 'process'> {
+/** What locks and elections need. */
+interface LockDeps {
+  /** What the value of a lock, and the mark of a job, say about their holder. */
+  readonly process: JobWorker | undefined;
   /** As `kv.txn`, but it shares a message with other writes. */
   readonly batchedTxn: Keys['txn'];
   readonly spareLeases: SpareLeases;

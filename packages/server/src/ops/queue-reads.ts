@@ -9,7 +9,8 @@ import { queuePrefix } from '@kvorum/client/internal/recipes/queue/formats/queue
 import { searchQueues } from '@kvorum/client/internal/recipes/queue/reading/queue-search.js';
 import { hasTag, KvorumError } from '@kvorum/protocol';
 import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
-import { nodeError, producerDeps, type Requester } from '../api/http/producer-deps.js';
+import type { Requester } from '../api/http/recipe-calls.js';
+import { nodeError, recipeDeps } from '../api/http/recipe-deps.js';
 import { clientClock } from '../env/client-clock.js';
 import type { Clock, Random } from '../env/env.js';
 import type { QueueFigures, QueueSource } from '../env/node-metrics.js';
@@ -74,7 +75,7 @@ export async function readQueue(
   const deadline = new Deadline({ clock: clientClock(deps.clock) }, { timeoutMs: TIME_LIMIT_MS });
   const [requester, keys] = [requesterOf(deps, source.keyspace), KeyPrefix.none.nested(source.prefix)];
   try {
-    const store = await producerDeps(requester, { ...deps, isDraining: false }, keys, { timeoutMs: TIME_LIMIT_MS });
+    const store = await recipeDeps(requester, { ...deps, isDraining: false }, keys, { timeoutMs: TIME_LIMIT_MS });
     const call = { deps: store, deadline, prefix: await queuePrefix(store, name) };
     const jobs = await countJobs(call);
     const isPaused = (await store.kv.get(pauseKey(call.prefix), deadline.step())) !== undefined;

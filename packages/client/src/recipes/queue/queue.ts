@@ -206,8 +206,8 @@ export class Queue<T = unknown, Result = unknown> {
    * Takes the next available job, waiting for one if necessary. This program holds the job until it calls `done()`,
    * `retry()` or `bury()`, or until it dies.
    */
-  take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
-    return new Consumer<T>(this.#deps, this.#parts.taker, this.#rules).take(options);
+  async take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
+    return (await new Consumer<T>(this.#deps, this.#parts.taker, this.#rules).take(options))?.job;
   }
 
   /**

@@ -18,6 +18,7 @@ import { takeStream } from './http2-exchange.js';
 import { HEADER_BYTES_MAX } from './limits.js';
 import { LiveStreams } from './live-streams.js';
 import type { CompleteHttpOptions } from './options.js';
+import { QueueChores } from './queue-chores.js';
 import { ReadyCheck } from './ready-check.js';
 import type { RouteDeps } from './route.js';
 import { HttpWatches } from './watch-streams.js';
@@ -27,7 +28,7 @@ const DRAIN_POLL_MS = 5;
 
 export type HttpApiDeps = Omit<
   RouteDeps,
-  'isDraining' | 'isOpsPort' | 'strictHealth' | 'hostNames' | 'watches' | 'live' | 'ready'
+  'isDraining' | 'isOpsPort' | 'strictHealth' | 'hostNames' | 'watches' | 'chores' | 'live' | 'ready'
 >;
 
 export class HttpApi {
@@ -49,6 +50,7 @@ export class HttpApi {
       strictHealth: options.strictHealth,
       hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
+      chores: new QueueChores(deps),
       live: new LiveStreams(options.opsOnly ? { ...deps, authorizer: noChecks, isOpsPort: true } : deps),
       ready: new ReadyCheck(deps, options),
     };
@@ -130,6 +132,7 @@ export class HttpApi {
     const { server } = this;
     this.#deps.isDraining = true;
     this.#deps.watches.stop();
+    this.#deps.chores.stop();
     this.#deps.live.stop();
     const closed = new Promise<void>((resolve) => {
       server.close(() => resolve());

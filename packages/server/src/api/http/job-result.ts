@@ -4,12 +4,9 @@
  */
 import type { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
-import { type WaiterDeps, waitForResult } from '@kvorum/client/internal/recipes/queue/reading/results.js';
-import { KvorumError } from '@kvorum/protocol';
-import type { WatchOptions } from '../../service/kv-service.js';
-import { operations } from '../../service/operations/operations.js';
+import { type WaiterDeps, waiterDeps, waitForResult } from '@kvorum/client/internal/recipes/queue/reading/results.js';
 import type { Exchange } from './exchange.js';
-import { clientError, producerDeps, type StepOptions } from './producer-deps.js';
+import { recipeDeps, type StepOptions } from './recipe-deps.js';
 import type { RouteDeps } from './route.js';
 
 interface Wanted {
@@ -26,24 +23,22 @@ const waitIsOver = new Error('the job has not ended');
 /** Resolves with the stored text, or with undefined if the job has not ended in time. */
 export async function jobResult(exchange: Exchange, node: RouteDeps, wanted: Wanted): Promise<string | undefined> {
   const { prefix, name, id, waitMs, timeoutMs } = wanted;
-  const { clock, connection } = exchange;
+  const { clock } = exchange;
   const signal = node.watches.admit(exchange);
   const endMs = clock.nowMs() + waitMs;
   const steps: StepOptions = { timeoutMs, isFinal: ({ code }) => code !== 'COMPACTED' && clock.nowMs() >= endMs };
-  const deps = await producerDeps(exchange, node, prefix, steps);
+  const deps = waiterDeps(await recipeDeps(exchange, node, prefix, steps));
   const nextChange: WaiterDeps['nextChange'] = async (key, revision, stop) => {
     exchange.freeRoom();
     stop.throwIfAborted();
     const leftMs = Math.ceil(endMs - clock.nowMs());
     if (leftMs <= 0) throw waitIsOver;
-    const options = { key: prefix.key(key), fromRevision: revision + 1, connection, isLarge: true };
     return new Promise<number>((resolve, reject) => {
       const timer = clock.setTimer(leftMs, () => reject(waitIsOver));
-      void firstEvent(exchange, options, timeoutMs, stop)
+      void deps
+        .nextChange(key, revision, stop)
         .then(resolve, reject)
         .finally(() => timer.cancel());
-    }).catch((error: unknown) => {
-      throw clientError(error, steps);
     });
   };
   try {
@@ -51,23 +46,5 @@ export async function jobResult(exchange: Exchange, node: RouteDeps, wanted: Wan
   } catch (error) {
     if (error === waitIsOver) return undefined;
     throw error;
-  }
-}
-
-/** Resolves with its revision. */
-async function firstEvent(
-  exchange: Exchange,
-  options: WatchOptions,
-  timeoutMs: number | undefined,
-  stop: AbortSignal,
-): Promise<number> {
-  const watch = await exchange.execute(operations.watch, options, timeoutMs);
-  try {
-    stop.throwIfAborted();
-    stop.addEventListener('abort', () => watch.close());
-    for await (const { events } of watch.batches) if (events[0] !== undefined) return events[0].kv.modRevision;
-    throw new KvorumError('UNAVAILABLE', 'the watch of the job has ended; try again');
-  } finally {
-    watch.close();
   }
 }

@@ -18,8 +18,10 @@ export const CONTENDED_WRITE_MS = 5_000;
 export const REPLACE_JOB_MS = 30_000;
 /** All requests of a node that wait for such earlier ones. */
 export const REPLACE_WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** Default of `?wait=` for the result of a job. Many proxies give up after a minute. */
-export const RESULT_WAIT_MS = 30_000;
+/** Default of `?wait=` for a job, a result or a lock. Many proxies give up after a minute. */
+export const WAIT_MS = 30_000;
+/** The name of a worker is part of a key, and of each receipt. */
+export const WORKER_NAME_BYTES_MAX = 128;
 /** A page of jobs ends soon after it has reached this size. */
 export const JOB_PAGE_BYTES = 2 * 1024 * 1024;
 /** Lists are sent in pieces of about this many characters. */

@@ -20,6 +20,7 @@ import type { HostNames } from './cross-site.js';
 import type { Exchange, ExchangeContext } from './exchange.js';
 import type { LiveStreams } from './live-streams.js';
 import { parseQuery, type QueryParameters } from './query.js';
+import type { QueueChores } from './queue-chores.js';
 import type { ReadyCheck } from './ready-check.js';
 import type { HttpWatches } from './watch-streams.js';
 
@@ -50,6 +51,7 @@ export interface RouteDeps extends ExchangeContext {
   /** The gRPC methods of the same port, by path. */
   readonly grpcMethod?: ((path: string) => Method | undefined) | undefined;
   readonly watches: HttpWatches;
+  readonly chores: QueueChores;
   readonly live: LiveStreams;
   readonly ready: ReadyCheck;
 }

@@ -12,14 +12,18 @@ import { keyspaceRoutes } from './keyspace-routes.js';
 import { keyRoutes } from './kv-routes.js';
 import { leaseRoutes } from './lease-routes.js';
 import { listRoute } from './list-route.js';
+import { lockRoute } from './lock-route.js';
 import { opsRoutes } from './ops-routes.js';
 import { positionRoute } from './position-route.js';
 import { mentions } from './query.js';
 import { queueRoutes } from './queue-routes.js';
+import { rateLimitRoute } from './rate-limit-route.js';
+import { repeatingRoutes } from './repeating-routes.js';
 import type { Route } from './route.js';
 import { txnRoute } from './txn-route.js';
 import { uiRoute } from './ui-route.js';
 import { watchRoutes } from './watch-route.js';
+import { workerRoutes } from './worker-routes.js';
 
 /** These also exist under `/ks/{name}`. */
 const dataRoutes: readonly Route[] = [
@@ -29,6 +33,10 @@ const dataRoutes: readonly Route[] = [
   txnRoute,
   ...leaseRoutes,
   ...queueRoutes,
+  ...workerRoutes,
+  ...repeatingRoutes,
+  lockRoute,
+  rateLimitRoute,
   compactRoute,
   positionRoute,
 ];

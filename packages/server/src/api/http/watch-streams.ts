@@ -50,7 +50,7 @@ export interface WatchStreamsDeps {
   readonly metrics: Pick<HttpMetrics, 'openWatches'>;
 }
 
-/** A request that counts as a watch: a stream, or one that waits for the result of a job. */
+/** A request that counts as a watch: a stream, or one that waits for a job, a result or a lock. */
 type Watcher = Pick<WatchStream, 'stop' | 'cut' | 'leave'> & Partial<Pick<WatchStream, 'beat'>>;
 
 /** All watches of an HTTP server. */

@@ -1,9 +1,9 @@
 /** The state of one call of `add` or `addMany`, whose jobs `adder.ts` batches with others: which are stored so far. */
 import type { Closer } from '../../../base/closer.js';
 import { ClientError, partlyDone } from '../../../base/errors.js';
+import type { RecipeDeps } from '../../recipe.js';
 import type { Deadline } from '../helpers/deadline.js';
 import type { JobSettings, NewJob } from './new-job.js';
-import type { ProducerDeps } from '../formats/queue-prefix.js';
 import { WaitingCall } from '../helpers/waiting-call.js';
 
 /** Its result is the ids. */
@@ -16,7 +16,7 @@ export class AddCall extends WaitingCall<string[]> {
   readonly #ids: string[] = [];
   readonly #duplicates: string[] = [];
 
-  constructor(deps: ProducerDeps, jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline, closer?: Closer) {
+  constructor(deps: RecipeDeps, jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline, closer?: Closer) {
     super(deps, deadline, closer);
     this.jobs = jobs;
     this.settings = settings;

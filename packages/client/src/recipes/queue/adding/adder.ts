@@ -33,7 +33,7 @@ import type { Closer } from '../../../base/closer.js';
 import { ClientError, invalidArgument } from '../../../base/errors.js';
 import type { Txn, TxnBuilder } from '../../../kv/txn.js';
 import type { History } from '../../../servers/history.js';
-import { wallMs } from '../../recipe.js';
+import { wallMs, type RecipeDeps } from '../../recipe.js';
 import { AddCall } from './add-call.js';
 import { Batcher, chunksOf, Line, type Size } from '../helpers/batches.js';
 import type { Deadline } from '../helpers/deadline.js';
@@ -44,7 +44,7 @@ import { type IdState, type NamedJob, planJobs, readIds, REPLACE_OPERATIONS, spl
 import { type JobKeys, keysOf, nameAt, orderName, orderNameAt, PRIORITY_MS, shortNameAt } from '../formats/job-keys.js';
 import { checkGroupJob, type JobSettings, type NewJob, tooLarge } from './new-job.js';
 import { type End, firstOrderName, ORDER_TTL_MS, readEnd, removeOrderKeys } from './order-keys.js';
-import { endOf, type ProducerDeps, type QueueCall, queuePrefix, withPrefix } from '../formats/queue-prefix.js';
+import { endOf, type QueueCall, queuePrefix, withPrefix } from '../formats/queue-prefix.js';
 import { HEAD_OPERATIONS, writeJob } from './write-job.js';
 
 interface PlacedJob extends NewJob, NamedJob {
@@ -69,7 +69,7 @@ const READS_AFTER_WRONG_GUESS = 100;
 
 export class Adder {
   readonly ids = new IdOrder();
-  readonly #deps: ProducerDeps;
+  readonly #deps: RecipeDeps;
   readonly #name: string;
   /** Requests for calls with `timeoutMs` may take longer than the other calls are allowed to wait. */
   readonly #lanes: Lane[] = [];
@@ -78,7 +78,7 @@ export class Adder {
   /** For this many more batches, the queue is expected to have results. */
   #splitsLeft = 0;
 
-  constructor(deps: ProducerDeps, name: string) {
+  constructor(deps: RecipeDeps, name: string) {
     this.#deps = deps;
     this.#name = name;
   }
@@ -321,7 +321,7 @@ export class Adder {
 }
 
 /** Reads the ids, after their dead letters have got other ones. If that fails for a letter, only its calls fail. */
-async function readFreeIds(call: QueueCall<ProducerDeps>, jobs: readonly PlacedJob[]): Promise<Map<string, IdState>> {
+async function readFreeIds(call: QueueCall, jobs: readonly PlacedJob[]): Promise<Map<string, IdState>> {
   for (;;) {
     const open = jobs.filter((job) => !job.call.isOver);
     const states = await readIds(call, open);

@@ -27,7 +27,7 @@
 import type { KeyValue } from '../../../base/key-value.js';
 import { checkedMs } from '../../../kv/call-options.js';
 import { chainKey, type JobKeys, linkOf, noticeOf, pointerOf, resultOf } from '../formats/job-keys.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
 import { findJob, isHeld, type Removal, removeOneJob, type StoredJob, type Which } from '../managing/stored-jobs.js';
 import { jsonOrText } from '../formats/stored-values.js';
@@ -138,7 +138,7 @@ export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Prom
 }
 
 /** Deletes the job with this id and those that replace it. */
-export async function removeJob(call: QueueCall<ProducerDeps>, id: string, which: Which): Promise<Removal> {
+export async function removeJob(call: QueueCall, id: string, which: Which): Promise<Removal> {
   const removals = new Set([await removeOneJob(call, id, which)]);
   const chain = await findChain(call, id);
   if (chain !== undefined) {
@@ -155,7 +155,7 @@ export async function removeJob(call: QueueCall<ProducerDeps>, id: string, which
 
 /** A member that a worker has deleted at this revision. */
 export interface EndedMember {
-  readonly call: QueueCall<ProducerDeps>;
+  readonly call: QueueCall;
   readonly keys: JobKeys;
   readonly revision: number;
   readonly onTidied: () => void;
@@ -175,7 +175,7 @@ export async function tidyAfter(members: readonly EndedMember[]): Promise<void> 
 }
 
 /** Forgets the members that nobody needs any more, and the chain with the last one. False if nothing has changed. */
-export async function tidyChain(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
+export async function tidyChain(call: QueueCall, id: string): Promise<boolean> {
   const { deps, prefix, deadline } = call;
   const key = chainKey(prefix, id);
   for (let tries = 0; tries < TIDY_TRIES; tries += 1) {
@@ -213,7 +213,7 @@ function neededIn(chain: Chain): Member[] {
 }
 
 /** Copies a result or notice, for callers that ask when the chain is gone. The copy expires with the original. */
-async function copyResult(call: QueueCall<ProducerDeps>, chain: Chain, to: Member): Promise<void> {
+async function copyResult(call: QueueCall, chain: Chain, to: Member): Promise<void> {
   const { deps, prefix, deadline } = call;
   // A cancelled job is no successor, but its notice also counts for the ids that stood for it.
   const from = successorOf(chain, to) ?? laterThan(chain, to).find((each) => each.id !== chain.id && !isDropped(each));

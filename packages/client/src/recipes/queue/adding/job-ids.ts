@@ -13,6 +13,7 @@ import { requestBytesMax } from '@kvorum/protocol';
 import { escapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../../base/bytes.js';
 import type { Txn } from '../../../kv/txn.js';
+import type { RecipeDeps } from '../../recipe.js';
 import { chunksOf, type Size } from '../helpers/batches.js';
 import { type Chain, currentIn, findChain, MEMBERS_MAX, readChain } from './chains.js';
 import {
@@ -28,7 +29,7 @@ import {
   resultOf,
 } from '../formats/job-keys.js';
 import type { NewJob } from './new-job.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 import { renameLetter } from '../managing/dead-letter.js';
 import { findJob, isHeld, type StoredJob } from '../managing/stored-jobs.js';
 
@@ -82,10 +83,7 @@ const CHAIN_KEYS = 48;
 /** A generated id as JSON in a list. */
 const MEMBER_BYTES = POSITION_DIGITS + 3;
 
-export async function readIds(
-  call: QueueCall<ProducerDeps>,
-  jobs: readonly Omit<NamedJob, 'keys'>[],
-): Promise<Map<string, IdState>> {
+export async function readIds(call: QueueCall, jobs: readonly Omit<NamedJob, 'keys'>[]): Promise<Map<string, IdState>> {
   const replaces = new Map<string, boolean>();
   for (const job of jobs) if (job.id !== undefined) replaces.set(job.id, replaces.get(job.id) === true || job.replaces);
   const reads = [...replaces].map(async ([id, readsOld]) => [id, await readId(call, id, readsOld)] as const);
@@ -93,7 +91,7 @@ export async function readIds(
 }
 
 /** The first reads share a request. Only `replace` follows a generated id to its chain. */
-export async function readId(call: QueueCall<ProducerDeps>, id: string, replaces = false): Promise<IdState> {
+export async function readId(call: QueueCall, id: string, replaces = false): Promise<IdState> {
   const { deps, prefix, deadline } = call;
   const [job, chain, notice] = await Promise.all([
     readOwnJob(call, id, replaces),
@@ -109,7 +107,7 @@ export async function readId(call: QueueCall<ProducerDeps>, id: string, replaces
 }
 
 /** Like {@link readId}, after it has given a dead letter with this id another one. */
-export async function readFreeId(call: QueueCall<ProducerDeps>, id: string): Promise<IdState> {
+export async function readFreeId(call: QueueCall, id: string): Promise<IdState> {
   for (;;) {
     const state = await readId(call, id);
     if (state.isDead !== true || state.current === undefined) return state;
@@ -122,7 +120,7 @@ export async function readFreeId(call: QueueCall<ProducerDeps>, id: string): Pro
  * one at all. A job that has no room for its chain loses it in `states`; see "The largest jobs" in `README.md`.
  */
 export function splitForChains<Job extends NamedJob & NewJob>(
-  deps: ProducerDeps,
+  deps: RecipeDeps,
   jobs: readonly Job[],
   states: Map<string, IdState>,
   sizeOf: (job: Job) => Size,
@@ -145,13 +143,13 @@ export function splitForChains<Job extends NamedJob & NewJob>(
 }
 
 /** The most bytes that a request has beside the value of a job in this chain. */
-function chainBytes({ prefix }: ProducerDeps, keys: JobKeys, { id }: Chain): number {
+function chainBytes({ prefix }: RecipeDeps, keys: JobKeys, { id }: Chain): number {
   const keyBytes =
     prefix.key(keys.oversized).length + toBytes('id', escapeName(JSON.stringify(id))).length + MEMBER_BYTES;
   return CHAIN_KEYS * keyBytes + MEMBERS_MAX * MEMBER_BYTES;
 }
 
-async function readOwnJob(call: QueueCall<ProducerDeps>, id: string, readsOld: boolean): Promise<IdState> {
+async function readOwnJob(call: QueueCall, id: string, readsOld: boolean): Promise<IdState> {
   const { deps, deadline } = call;
   const { keys, pointer } = await findJob(call, id);
   const revision = pointer?.modRevision ?? 0;

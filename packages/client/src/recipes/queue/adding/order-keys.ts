@@ -19,7 +19,7 @@ import {
   priorityEndMs,
   timeOfOrder,
 } from '../formats/job-keys.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 
 /** A position behind all jobs of one priority that are waiting below a prefix. */
 export interface End extends Omit<Position, 'index'> {
@@ -36,7 +36,7 @@ interface Removal {
 /** Removes the `order` keys that nobody has deleted. A clock that is behind by less has caught up by then. */
 export const ORDER_TTL_MS = 86_400_000;
 
-export async function readEnd({ deps, prefix, deadline }: QueueCall<ProducerDeps>, priority: number): Promise<End> {
+export async function readEnd({ deps, prefix, deadline }: QueueCall, priority: number): Promise<End> {
   const { kv, random } = deps;
   const order = queueKey(prefix, 'order');
   for (let start = order + firstOrderName(priority, wallMs(deps)); ;) {

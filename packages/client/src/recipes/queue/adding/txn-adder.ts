@@ -17,7 +17,7 @@ import type { Closer } from '../../../base/closer.js';
 import { invalidArgument } from '../../../base/errors.js';
 import type { CallOptions } from '../../../kv/call-options.js';
 import { type Part, type Txn, TxnBuilder } from '../../../kv/txn.js';
-import { wallMs } from '../../recipe.js';
+import { wallMs, type RecipeDeps } from '../../recipe.js';
 import { Batcher } from '../helpers/batches.js';
 import { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
@@ -25,7 +25,7 @@ import { readFreeId, readId } from './job-ids.js';
 import { CHANCE_STEP, chainKey, type JobKeys, keysOf, nameAt, parkedPrefix, timeIn } from '../formats/job-keys.js';
 import { checkGroupJob, type JobSettings, type NewJob } from './new-job.js';
 import { type End, ORDER_TTL_MS, readEnd } from './order-keys.js';
-import { type ProducerDeps, type QueueCall, withPrefix } from '../formats/queue-prefix.js';
+import { type QueueCall, withPrefix } from '../formats/queue-prefix.js';
 import { WaitingCall } from '../helpers/waiting-call.js';
 import { writeJob } from './write-job.js';
 
@@ -67,7 +67,7 @@ interface Place extends End {
 const seriesOfBranches = new WeakMap<object, Map<string, Series>>();
 
 export class TxnAdder {
-  readonly #deps: ProducerDeps;
+  readonly #deps: RecipeDeps;
   readonly #name: string;
   /** By what they read, and by whether their callers have a time limit. */
   readonly #reads = new Map<string, Batcher<WaitingCall<End>>>();
@@ -76,7 +76,7 @@ export class TxnAdder {
   /** The latest time that a job has got to go ahead. Later commits of this client keep their order behind it. */
   #aheadMs = 0;
 
-  constructor(deps: ProducerDeps, name: string) {
+  constructor(deps: RecipeDeps, name: string) {
     this.#deps = deps;
     this.#name = name;
   }
@@ -150,7 +150,7 @@ export class TxnAdder {
 
   /** Reads the group's last job, because its time can be later than that of any `order` key, as after an import. */
   async #timeAhead({ sinceMs = 0 }: Pending, group: string, { deadline }: Caller): Promise<number> {
-    const lastTimeMs = async ({ deps: { kv }, prefix }: QueueCall<ProducerDeps>): Promise<number> => {
+    const lastTimeMs = async ({ deps: { kv }, prefix }: QueueCall): Promise<number> => {
       const folder = parkedPrefix(prefix, group);
       const [last] = await kv
         .list({ prefix: folder, reverse: true, limit: 1, keysOnly: true, ...deadline.step() })

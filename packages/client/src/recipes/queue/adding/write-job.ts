@@ -4,7 +4,7 @@ import type { Txn, TxnBuilder } from '../../../kv/txn.js';
 import { groupKey, type JobKeys } from '../formats/job-keys.js';
 import type { JobSettings } from './new-job.js';
 import { ORDER_TTL_MS } from './order-keys.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 
 interface Written {
   readonly keys: JobKeys;
@@ -20,7 +20,7 @@ export const HEAD_OPERATIONS = 4;
 
 /** Returns the `order` key that the transaction must also write, if any. */
 export function writeJob(
-  { deps, prefix }: Omit<QueueCall<ProducerDeps>, 'deadline'>,
+  { deps, prefix }: Omit<QueueCall, 'deadline'>,
   txn: Txn,
   { keys, json, isFirst, isAhead = false }: Written,
   { delayMs, own }: Partial<JobSettings> = {},

@@ -5,14 +5,9 @@
  * `queues/{mail}/` puts all keys of the queue into one slot.
  */
 import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
-import { type LockDeps, type RecipeDeps, refuseCache } from '../../recipe.js';
+import { type RecipeDeps, refuseCache } from '../../recipe.js';
 import { storedName } from '../../stored-name.js';
 import type { Deadline } from '../helpers/deadline.js';
-
-/** Enough to add and count jobs. A node has this much, too, for its HTTP routes. */
-export interface ProducerDeps extends Omit<RecipeDeps, 'kv' | ClientOnly | keyof LockDeps> {
-  readonly kv: Pick<RecipeDeps['kv'], 'get' | 'getMany' | 'list' | 'count' | 'set' | 'txn'>;
-}
 
 /** What the requests of one call need. */
 export interface QueueCall<Deps = RecipeDeps> {
@@ -22,7 +17,7 @@ export interface QueueCall<Deps = RecipeDeps> {
 }
 
 /** Rejects with INVALID_ARGUMENT in a cache. */
-export async function queuePrefix(deps: ProducerDeps, name: string, deadline?: Deadline): Promise<string> {
+export async function queuePrefix(deps: RecipeDeps, name: string, deadline?: Deadline): Promise<string> {
   const stored = await storedName(deps, name, deadline?.step());
   // With a tag in the prefix, the name needed no answer of a server.
   if (deps.prefix.slot !== undefined) await deps.isSharded(deadline?.step() ?? {});
@@ -31,7 +26,7 @@ export async function queuePrefix(deps: ProducerDeps, name: string, deadline?: D
 }
 
 /** Runs `use` again if its calls show that the keyspace was created again, and the queue has another prefix there. */
-export async function withPrefix<T, Deps extends ProducerDeps>(
+export async function withPrefix<T, Deps extends RecipeDeps>(
   deps: Deps,
   name: string,
   deadline: Deadline,
@@ -50,5 +45,3 @@ export async function withPrefix<T, Deps extends ProducerDeps>(
 export function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;
 }
-
-type ClientOnly = 'leaseForJobs' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded' | 'owner' | 'closer';

@@ -15,7 +15,7 @@ import { chunksOf } from '../helpers/batches.js';
 import { Deadline } from '../helpers/deadline.js';
 import { readAdvances, writeAdvance } from './groups.js';
 import { groupKey, type JobKeys, keysOf, nameIn, pointerOf } from '../formats/job-keys.js';
-import { endOf, type ProducerDeps, type QueueCall, withPrefix } from '../formats/queue-prefix.js';
+import { endOf, type QueueCall, withPrefix } from '../formats/queue-prefix.js';
 import { isHeld } from '../managing/stored-jobs.js';
 
 /** The time between two checks. The second part is random, so that clients take turns. */
@@ -104,7 +104,7 @@ async function missingJobs({ deps: { kv }, prefix }: QueueCall, names: string[])
 }
 
 /** Advances each group whose key names one of these jobs, if that is gone, and no worker holds it. */
-export async function repairGroups(call: QueueCall<ProducerDeps>, jobs: JobKeys[], tries = TRIES): Promise<void> {
+export async function repairGroups(call: QueueCall, jobs: JobKeys[], tries = TRIES): Promise<void> {
   const stuck = (await Promise.all(jobs.map((keys) => readStuck(call, keys)))).flat();
   const heads = stuck.map(({ keys }) => keys);
   const advances = await readAdvances(call, heads);
@@ -127,7 +127,7 @@ export async function repairGroups(call: QueueCall<ProducerDeps>, jobs: JobKeys[
 }
 
 /** Empty unless the job is the head of a stuck group. Otherwise it has the keys that the job has left behind. */
-async function readStuck({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, keys: JobKeys) {
+async function readStuck({ deps: { kv }, prefix, deadline }: QueueCall, keys: JobKeys) {
   const { group, name, id, order = [] } = keys;
   if (group === undefined || (await kv.get(groupKey(prefix, group), deadline.step()))?.text() !== name) return [];
   const idKey = pointerOf(prefix, id);

@@ -40,7 +40,7 @@ import {
   timeName,
 } from '../formats/job-keys.js';
 import { type End, ORDER_TTL_MS, readEnd } from '../adding/order-keys.js';
-import { type ProducerDeps, type QueueCall } from '../formats/queue-prefix.js';
+import { type QueueCall } from '../formats/queue-prefix.js';
 
 /** What becomes of a group without its head, as long as these keys are unchanged. */
 export interface Advance {
@@ -56,7 +56,7 @@ export interface Advance {
 }
 
 /** A position behind the waiting jobs and the parked ones. Most of those have no `order` keys, so one key keeps their latest time. */
-export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> {
+export async function readGroupEnd(call: QueueCall): Promise<End> {
   const { deps, prefix, deadline } = call;
   // Below this level, a full node does not let workers advance a group.
   await deps.untilLevel(ORDER_LEVEL, deadline.step());
@@ -73,7 +73,7 @@ export async function readGroupEnd(call: QueueCall<ProducerDeps>): Promise<End> 
  * @param writtenAt the modRevision of each job. It saves reading the groups' keys: if one names another job, that advance fails.
  */
 export async function readAdvances(
-  call: QueueCall<ProducerDeps>,
+  call: QueueCall,
   heads: JobKeys[],
   writtenAt?: readonly number[],
 ): Promise<(Advance | undefined)[]> {
@@ -102,7 +102,7 @@ export async function readAdvances(
   });
 }
 
-async function firstParked({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, groups: readonly string[]) {
+async function firstParked({ deps: { kv }, prefix, deadline }: QueueCall, groups: readonly string[]) {
   const firsts: (KeyValue | undefined)[] = [];
   while (firsts.length < groups.length) {
     const txn = kv.txn() as TxnBuilder;

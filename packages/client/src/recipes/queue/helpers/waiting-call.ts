@@ -5,8 +5,8 @@
  */
 import type { Closer } from '../../../base/closer.js';
 import type { Scheduled } from '../../../base/deps.js';
+import type { RecipeDeps } from '../../recipe.js';
 import { Deadline } from './deadline.js';
-import type { ProducerDeps } from '../formats/queue-prefix.js';
 
 /** A request with the same time limit fails first, because its error also says why. */
 const GRACE_MS = 10;
@@ -24,7 +24,7 @@ export class WaitingCall<Result> {
   #settle: { resolve(result: Result): void; reject(error: unknown): void } | undefined;
   #onFailure: (() => void) | undefined;
 
-  constructor({ clock, aborts }: ProducerDeps, deadline: Deadline, closer?: Closer) {
+  constructor({ clock, aborts }: RecipeDeps, deadline: Deadline, closer?: Closer) {
     this.#deadline = deadline;
     this.result = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
     const { leftMs, signal } = deadline;
@@ -36,7 +36,7 @@ export class WaitingCall<Result> {
   }
 
   /** For requests that end when the last of these calls has given up. All of them or none must have a time limit. */
-  static sharedDeadline<Result>(deps: ProducerDeps, calls: readonly WaitingCall<Result>[]): Deadline {
+  static sharedDeadline<Result>(deps: RecipeDeps, calls: readonly WaitingCall<Result>[]): Deadline {
     const isTimed = calls.some((call) => call.#timer !== undefined);
     const timeoutMs = isTimed ? calls.reduce((ms, call) => Math.max(ms, call.#deadline.leftMs ?? 0), 1) : undefined;
     if (calls.every((call) => (call.#deadline.signal ?? call.#stopClosing) === undefined))

@@ -14,7 +14,7 @@ import { isMovedHead, type JobKeys, keysOf, keysToDelete } from '../formats/job-
 import { revisionOf, searchAt } from '../reading/job-lists.js';
 import type { Found } from '../reading/job-search.js';
 import { commitRemoval } from '../adding/order-keys.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 
 /** The states whose jobs `clear` can delete. */
 export type ClearState = 'waiting' | 'delayed' | 'dead';
@@ -33,7 +33,7 @@ export function checkClearState(state: unknown): ClearState {
 }
 
 /** Resolves with the number of deleted jobs. */
-export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState, group?: string): Promise<number> {
+export async function clearJobs(call: QueueCall, state: ClearState, group?: string): Promise<number> {
   const began = await revisionOf(call);
   const history = call.deps.history();
   let cleared = 0;
@@ -75,7 +75,7 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
 }
 
 async function pageOf(
-  call: QueueCall<ProducerDeps>,
+  call: QueueCall,
   state: Kind,
   group: string | undefined,
   from: string,
@@ -92,7 +92,7 @@ async function pageOf(
 
 /** False, and nothing is deleted, if a worker has taken one of them, or one has otherwise left the state. */
 async function deleteJobs(
-  { deps: { kv }, deadline }: QueueCall<ProducerDeps>,
+  { deps: { kv }, deadline }: QueueCall,
   state: Kind,
   jobs: readonly JobKeys[],
   began: number,

@@ -21,7 +21,7 @@ import { findCurrentJob } from '../adding/chains.js';
 import { Deadline } from '../helpers/deadline.js';
 import { readGroupEnd } from '../groups/groups.js';
 import { type JobKeys, keysOf, nameAt, nameIn, nameWith, pointerOf, POSITION_DIGITS } from '../formats/job-keys.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
 import { checkPosition } from './stored-jobs.js';
 import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites, type Writes } from '../formats/stored-values.js';
@@ -119,7 +119,7 @@ export async function listDeadLetters<T>({ deps, prefix, deadline }: QueueCall):
 }
 
 /** False if no dead letter has this id. */
-export async function retryLetter(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<boolean> {
+export async function retryLetter(call: QueueCall, id: string, position?: string): Promise<boolean> {
   const { deps, prefix, deadline } = call;
   const { keys } = await findCurrentJob(call, id);
   checkPosition(keys, position);
@@ -129,7 +129,7 @@ export async function retryLetter(call: QueueCall<ProducerDeps>, id: string, pos
 }
 
 /** Gives a dead letter a generated id. Does nothing if the letter has changed meanwhile. */
-export async function renameLetter(call: QueueCall<ProducerDeps>, old: JobKeys, formerId: string): Promise<void> {
+export async function renameLetter(call: QueueCall, old: JobKeys, formerId: string): Promise<void> {
   const { deps, prefix, deadline } = call;
   const stored = [old.dead, ...movedKinds.map((kind) => old[kind])];
   const [dead, ...others] = await deps.kv.getMany(stored, deadline.step());
@@ -152,7 +152,7 @@ export async function renameLetter(call: QueueCall<ProducerDeps>, old: JobKeys, 
 }
 
 /** False if the letter is gone. */
-async function retry(call: QueueCall<ProducerDeps>, letter: StoredLetter): Promise<boolean> {
+async function retry(call: QueueCall, letter: StoredLetter): Promise<boolean> {
   const { deps, prefix, deadline } = call;
   const { json, keys: old } = letter;
   if (old.group === undefined || json === undefined) return change(deps.kv, [letter], retryWrites, deadline.step());

@@ -10,14 +10,14 @@ import { wallMs } from '../../recipe.js';
 import { findCurrentJob } from '../adding/chains.js';
 import { type JobKeys, keysOf, nameAt, placeOf, PRIORITY_MS } from '../formats/job-keys.js';
 import { readerAt, revisionOf } from '../reading/job-lists.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 import { checkPosition } from './stored-jobs.js';
 
 /** See "Full nodes" and "The largest jobs" in `README.md`. */
 const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE']);
 
 /** False if no delayed job has this id. */
-export async function runJobNow(call: QueueCall<ProducerDeps>, id: string, position?: string): Promise<boolean> {
+export async function runJobNow(call: QueueCall, id: string, position?: string): Promise<boolean> {
   const { deps, deadline } = call;
   for (let mayMove = true; ;) {
     const revision = await revisionOf(call);
@@ -49,7 +49,7 @@ export async function runJobNow(call: QueueCall<ProducerDeps>, id: string, posit
 
 /** Undefined if the job's place is not in the future. */
 function keysDueNow(
-  { deps, prefix }: QueueCall<ProducerDeps>,
+  { deps, prefix }: QueueCall,
   { name, id }: JobKeys,
   expiresAtMs: number,
   revision: number,

@@ -13,7 +13,7 @@ import type { DeleteResult } from '../../../kv/key-calls.js';
 import { readAdvances, writeAdvance } from '../groups/groups.js';
 import { addedTimeIn, type JobKeys, keysOf, keysToDelete, pointerOf, timeIn } from '../formats/job-keys.js';
 import { commitRemoval } from '../adding/order-keys.js';
-import type { ProducerDeps, QueueCall } from '../formats/queue-prefix.js';
+import type { QueueCall } from '../formats/queue-prefix.js';
 import type { QueueStore } from '../reading/queue-store.js';
 
 /** A job or dead letter as it was read. */
@@ -72,7 +72,7 @@ export function isCancelled(mark: KeyValue | undefined): boolean {
 }
 
 /** Leaves the jobs that replace it; see `removeJob` in `chains.ts`. */
-export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string, which: Which): Promise<Removal> {
+export async function removeOneJob(call: QueueCall, id: string, which: Which): Promise<Removal> {
   const { deadline } = call;
   const { kv } = call.deps;
   for (;;) {

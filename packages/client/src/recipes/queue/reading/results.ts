@@ -21,12 +21,12 @@ import { Deadline } from '../helpers/deadline.js';
 import { type JobKeys, keysOf, noticeOf, pointerOf, resultOf } from '../formats/job-keys.js';
 import { revisionOf } from './job-lists.js';
 import { checkId } from '../adding/new-job.js';
-import { type ProducerDeps, type QueueCall, queuePrefix } from '../formats/queue-prefix.js';
+import { type QueueCall, queuePrefix } from '../formats/queue-prefix.js';
 import { findJob } from '../managing/stored-jobs.js';
 import { jsonOrText, letterOf } from '../formats/stored-values.js';
 
 /** Enough to wait for a job. */
-export interface WaiterDeps extends ProducerDeps {
+export interface WaiterDeps extends RecipeDeps {
   /** Resolves with the revision of the key's first change after this one. Rejects when the signal aborts. */
   readonly nextChange: (key: string, revision: number, signal: AbortSignal) => Promise<number>;
 }
@@ -47,10 +47,10 @@ const LOOK_EVERY_MS = 60_000;
 const TINY_JOB_BYTES = 256;
 const RETRY_MS = 1_000;
 
-export function waiterDeps(deps: RecipeDeps): RecipeDeps & WaiterDeps {
+export function waiterDeps(deps: RecipeDeps): WaiterDeps {
   const nextChange: WaiterDeps['nextChange'] = async (key, revision, signal) => {
-    for await (const event of deps.kv.watch({ key, fromRevision: revision + 1, signal }).events())
-      return event.revision;
+    for await (const { events } of deps.kv.watch({ key, fromRevision: revision + 1, signal }))
+      if (events[0] !== undefined) return events[0].revision;
     throw new ClientError('CANCELLED', 'the watch was closed');
   };
   return { ...deps, nextChange };
@@ -69,7 +69,7 @@ export async function waitForResult(deps: WaiterDeps, name: string, id: string, 
 
 /** Yields the progress whenever it differs from the last, until the job has ended. */
 export function followProgress<Value>(
-  deps: WaiterDeps & Pick<RecipeDeps, 'strictJson'>,
+  deps: WaiterDeps,
   name: string,
   id: string,
   options: CallOptions,

@@ -65,8 +65,8 @@ export function newRepeat(json: string, options: RepeatOptions, nowMs: number): 
   return { ...schedule, ...own, nextAtMs: nextTick(schedule, nowMs), value };
 }
 
-/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one, unless it is too far ahead. */
-export async function storeRepeat(call: QueueCall, name: string, wanted: StoredRepeat): Promise<void> {
+/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one, unless it is too far ahead. Resolves with that tick. */
+export async function storeRepeat(call: QueueCall, name: string, wanted: StoredRepeat): Promise<number> {
   const { deps, prefix, deadline } = call;
   const key = repeatKey(prefix, name);
   for (;;) {
@@ -82,11 +82,11 @@ export async function storeRepeat(call: QueueCall, name: string, wanted: StoredR
       nextAtMs = keptAt(nowMs) ?? nextTick(wanted, nowMs);
     }
     const text = exactJson({ ...wanted, nextAtMs });
-    if (text === row?.text()) return;
+    if (text === row?.text()) return nextAtMs;
     const txn = deps.kv.txn().if(key, 'modRevision', '=', row?.modRevision ?? 0);
     if (!(await txn.set(key, text).commit(deadline.step())).succeeded) continue;
     if (oldMs !== undefined && oldMs !== nextAtMs) warnOfClock(name, oldMs, nextAtMs);
-    return;
+    return nextAtMs;
   }
 }
 

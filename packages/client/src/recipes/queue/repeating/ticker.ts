@@ -88,8 +88,11 @@ export class Ticker {
     this.#adder = new TxnAdder(deps, name);
   }
 
-  /** Ends only with an error, which is CANCELLED once the signal aborts. After any other, call it again. */
-  async run(signal: AbortSignal): Promise<void> {
+  /**
+   * Ends only with an error, which is CANCELLED once the signal aborts. After any other, call it again.
+   * @param onIdle is called whenever no tick is due
+   */
+  async run(signal: AbortSignal, onIdle?: () => void): Promise<void> {
     const deps = this.#deps;
     const stop = new AbortController();
     const stopListening = deps.aborts.listen(signal, () => stop.abort());
@@ -115,6 +118,7 @@ export class Ticker {
         const change = new Deferred<void>();
         this.#change = change;
         const sleepMs = live && (await this.#addDue(table, live, deadline));
+        if (live !== undefined && sleepMs !== 0) onIdle?.();
         if (sleepMs === undefined) await change.promise;
         else if (sleepMs > 0) {
           // On a test node, this clock stands still, so a long `advance` needs no step for it.

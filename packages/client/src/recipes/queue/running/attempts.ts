@@ -44,11 +44,13 @@ export class Attempts {
       if (hold.progress !== undefined) await hold.progress.stop();
       const known = typeof change === 'function' ? await change() : change;
       hold.isFreed = known.deletes.includes(keys.mark);
-      const more = [isLast ? claim.key : undefined, hold.progress && keys.progress];
+      const more = [isLast ? claim.key : undefined, hold.progress || hold.isOfReceipt ? keys.progress : undefined];
       const whole = isLast || hold.progress ? { ...known, deletes: [...known.deletes, ...more] } : known;
       await this.endings.send(hold, whole).catch((error: unknown) => this.#sendAgain(hold, whole, error));
     } catch (error) {
       hold.isEnding = false;
+      // The worker still has the job, and sends its report again.
+      if (hold.isOfReceipt) throw error;
       const { signal } = claim.shared.lease;
       void this.leases.giveBack(claim.shared, () =>
         this.#deps.kv
@@ -118,7 +120,7 @@ export class Attempts {
   /** Waits, or rejects with `reported` if the failed call is not to be repeated. */
   async #beforeRepeating(hold: Hold, error: unknown, reported: unknown = error): Promise<void> {
     const canHelp = isTransient(error) || (error instanceof ClientError && unanswered.has(error.code));
-    if (!canHelp || hold.isOver || hold.stop?.aborted === true) throw reported;
+    if (!canHelp || hold.isOver || hold.isOfReceipt || hold.stop?.aborted === true) throw reported;
     await pause(this.#deps, REPEAT_MS, hold.claim.shared.lease.signal);
     if (hold.isLost) throw reported;
   }

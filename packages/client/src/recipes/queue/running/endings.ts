@@ -152,7 +152,8 @@ export class Endings {
     try {
       do {
         if (await this.#commitAlone(endings, state)) return;
-        if (single !== undefined && (await this.#commitAlone(endings, 'untouched'))) return;
+        // With a receipt, the missing mark may be the work of an earlier ending.
+        if (single?.hold.isOfReceipt === false && (await this.#commitAlone(endings, 'untouched'))) return;
       } while (single !== undefined && (await this.#hasNews(single)));
       if (single?.hold.cancelled !== undefined) single.resolve();
       else single?.reject(takenError(single.hold));
@@ -226,6 +227,8 @@ export class Endings {
       }
       if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
+      // A receipt can outlast its history, and in another one the revision may be that of another worker's mark.
+      if (ending.hold.isOfReceipt) txn.if(keys.mark, 'value', '=', ending.hold.claim.token);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl: checkedMs(ttl) });
       if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: checkedMs(change.result.ttl) });
       for (const key of change.deletes)

@@ -75,6 +75,7 @@ export class Hold {
   readonly row: KeyValue;
   /** The version of the job's `tries`. */
   readonly take: number;
+  readonly tries: Tries;
   readonly attempt: number;
   /** Whether the last attempt left no result, so that this job may have crashed its worker. */
   readonly hasCrashed: boolean;
@@ -93,6 +94,8 @@ export class Hold {
   hasRecord: boolean;
   /** The signal of its `work`. From then on, a report that fails is not repeated. */
   stop: AbortSignal | undefined = undefined;
+  /** Whether it was rebuilt from a receipt; see `receipts.ts`. */
+  isOfReceipt = false;
   /** Set when the attempt has exceeded its time limit. */
   overdue: ClientError | undefined = undefined;
   /** Set when the worker has learned that the job was cancelled. */
@@ -114,7 +117,9 @@ export class Hold {
   #controller: AbortController | undefined = undefined;
   #stopListening: (() => void) | undefined = undefined;
 
-  constructor(parts: HoldParts, { counted, ended, failed, wasSpared }: Tries, aborts: AbortListeners) {
+  constructor(parts: HoldParts, tries: Tries, aborts: AbortListeners) {
+    const { counted, ended, failed, wasSpared } = tries;
+    this.tries = tries;
     this.keys = parts.keys;
     this.row = parts.row;
     this.take = parts.take;
@@ -171,9 +176,9 @@ export class Hold {
     this.#abort();
   }
 
-  /** True if the job's mark shows a cancel that was not known. Only a cancel writes a mark again with its token. */
+  /** True if the job's mark shows a cancel that was not known. */
   checkMark(mark: KeyValue | undefined): boolean {
-    if (mark === undefined || mark.modRevision <= this.revision || mark.text() !== this.claim.token) return false;
+    if (mark === undefined || !isCancelledMark(mark, this.claim.token, this.revision)) return false;
     this.revision = mark.modRevision;
     this.cancelled = new ClientError('JOB_CANCELLED', `job ${this.keys.id} was cancelled`);
     this.#abort();
@@ -190,4 +195,9 @@ export class Hold {
     this.#stopListening?.();
     this.#controller?.abort(this.overdue ?? this.cancelled ?? new ClientError('CANCELLED', 'the job has ended'));
   }
+}
+
+/** Only a cancel writes a mark again with its token. @param revision the last one that the worker knows */
+export function isCancelledMark(mark: KeyValue, token: string, revision: number): boolean {
+  return mark.modRevision > revision && mark.text() === token;
 }

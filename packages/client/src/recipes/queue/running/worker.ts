@@ -73,13 +73,13 @@ export class Consumer<T> {
     this.#rules = rules;
   }
 
-  async take(options: TakeOptions): Promise<Job<T> | undefined> {
+  async take(options: TakeOptions): Promise<Taken<T> | undefined> {
     checkOptions(options, takeNames);
     const { wait, signal, timeoutMs } = options;
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs('wait', wait, 0);
     const endMs = this.#deps.clock.nowMs() + waitMs;
     const limitMs = timeoutMs === undefined ? undefined : checkTimeout(timeoutMs) + (wait === undefined ? 0 : waitMs);
-    return (await this.#take({ endMs, limitMs, signal, isWorker: false, concurrency: 1 }, timeoutMs))?.job;
+    return this.#take({ endMs, limitMs, signal, isWorker: false, concurrency: 1 }, timeoutMs);
   }
 
   async work(given: (job: Job<T>) => unknown, options: WorkOptions, chores: readonly Chore[]): Promise<void> {
@@ -104,26 +104,14 @@ export class Consumer<T> {
     };
     const loops = Array.from({ length: concurrency }, () => this.#loop(worker));
     if (signal?.aborted !== true) this.#sweepIfDue(worker);
-    const running = chores.map((chore) => this.#keepRunning(chore, stop.signal, worker));
+    const running = chores.map((chore) =>
+      keepRunning(this.#deps, chore, stop.signal, (error) => worker.report(error, undefined)),
+    );
     await Promise.all(loops);
     stop.abort();
     await Promise.all(running);
     if (worker.denial !== undefined) throw worker.denial;
     refused?.throwIfAborted();
-  }
-
-  /** Never rejects. */
-  async #keepRunning(chore: Chore, signal: AbortSignal, { report }: Worker<T>): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        return await chore(signal);
-      } catch (error) {
-        if (signal.aborted || isCancelled(error) || isCacheRefusal(error)) return;
-        // A denial ends the loops, unless the rights are back before they take their next job.
-        if (!isDenial(error)) report(error, undefined);
-        await pause(this.#deps, isDenial(error) ? DENIED_RETRY_MS : RETRY_MS, signal);
-      }
-    }
   }
 
   /** Has no timer, so that an idle worker does nothing. */
@@ -286,6 +274,25 @@ export class Consumer<T> {
     } catch (ownError) {
       report(ownError, job);
       return doubling(job.attempt);
+    }
+  }
+}
+
+/** Never rejects. */
+export async function keepRunning(
+  deps: RecipeDeps,
+  chore: Chore,
+  signal: AbortSignal,
+  report: (error: unknown) => void,
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      return await chore(signal);
+    } catch (error) {
+      if (signal.aborted || isCancelled(error) || isCacheRefusal(error)) return;
+      // A denial ends the loops, unless the rights are back before they take their next job.
+      if (!isDenial(error)) report(error);
+      await pause(deps, isDenial(error) ? DENIED_RETRY_MS : RETRY_MS, signal);
     }
   }
 }

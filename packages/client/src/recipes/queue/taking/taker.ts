@@ -87,7 +87,7 @@ export class Taker {
   readonly #claimer: Claimer;
   readonly #deps: RecipeDeps;
   readonly #name: string;
-  readonly #repair: GroupRepair;
+  readonly #repair: GroupRepair | undefined;
   readonly #rate: RateCounter | undefined;
   readonly #size: ClaimSize;
   /** Only the loop changes these two, at the start of a round. */
@@ -119,7 +119,8 @@ export class Taker {
   /** Whether the server has reported a free job since the last round. */
   #isWoken = false;
 
-  constructor(deps: RecipeDeps, name: string, timeoutMs: number, repair: GroupRepair, rate?: Rate) {
+  /** @param repair runs while callers wait */
+  constructor(deps: RecipeDeps, name: string, timeoutMs: number, repair: GroupRepair | undefined, rate?: Rate) {
     this.#deps = deps;
     this.#name = name;
     this.#repair = repair;
@@ -250,7 +251,7 @@ export class Taker {
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    const repairing = this.#repair.start((error) => this.#rejectAll(error));
+    const repairing = this.#repair?.start((error) => this.#rejectAll(error));
     const stopClosing = this.#deps.closer.onClosing(() => this.#rejectAll(this.#deps.closer.error()));
     while (this.#waiters.size > 0) {
       const history = this.#deps.history();
@@ -268,7 +269,7 @@ export class Taker {
         if (!isPassing) this.#rejectAll(error);
       }
     }
-    repairing.cancel();
+    repairing?.cancel();
     stopClosing();
     this.#isRunning = false;
     this.attempts.leases.setTaking(false);
@@ -310,8 +311,8 @@ export class Taker {
     this.#catchUp += 1;
     const isWoken = this.#isWoken;
     this.#isWoken = false;
-    // Even an empty claim would count.
-    if (this.#rate !== undefined) return isWoken;
+    // Even an empty claim would count. But a caller whose time is over cannot wait to be woken.
+    if (this.#rate !== undefined && (isWoken || this.#overdue.size === 0)) return isWoken;
     if (this.attempts.leases.current !== undefined) return true;
     const { prefix } = rangeOf(this.#prefix);
     return (await this.#deps.kv.list({ prefix, limit: 1, keysOnly: true }).toArray()).length > 0;

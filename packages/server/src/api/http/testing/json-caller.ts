@@ -5,6 +5,6 @@ export function callerOf(address: string | undefined, token?: string) {
     const [method = '', path] = request.split(' ');
     const headers = token === undefined ? more : { ...more, authorization: `Bearer ${token}` };
     const answer = await fetch(`http://${address}${path}`, { method, headers, body });
-    return { status: answer.status, ...JSON.parse(await answer.text()) };
+    return { status: answer.status, ...JSON.parse((await answer.text()) || '{}') };
   };
 }
