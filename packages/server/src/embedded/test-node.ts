@@ -62,6 +62,11 @@ const advanceNames: ReadonlySet<string> = new Set(['waitForJobs']);
  * assert.equal(await kv.get('code'), undefined);
  */
 export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'spans'> = {}): Promise<TestNode> {
+  return (await openTestNode(options, 'off')).node;
+}
+
+/** For kvorum's own tests, which can also give it a client port. */
+export async function openTestNode(options: Parameters<typeof ownClientOptions>[0], clientAddress: string) {
   requireNode();
   const clientOptions = ownClientOptions(options);
   const time = new TestTime();
@@ -75,7 +80,7 @@ export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'span
   };
   let loop: ShardLoop | undefined;
   const node = await startServer(
-    { storage: 'memory', clientAddress: 'off', heartbeatMs: TICK_MS },
+    { storage: 'memory', clientAddress, heartbeatMs: TICK_MS },
     { env, probe: noProbe, inspect: (opened) => (loop = opened) },
   );
   assert(loop !== undefined, 'the shards are open');
@@ -86,7 +91,8 @@ export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'span
     closeClock: clientClock(createRealClock(new Turn())),
     whyClosed: () => 'close() was called on this test node',
   };
-  return new SteppedNode({ node, loop, time }, deps, clientOptions);
+  const stepped: TestNode = new SteppedNode({ node, loop, time }, deps, clientOptions);
+  return { node: stepped, address: node.clientAddress };
 }
 
 interface Parts {

@@ -4,7 +4,7 @@
  *
  * To test another way to run workers, pass its `WorkerKind` (`workers.ts`) to {@link checkQueue}.
  */
-import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { openTestNode } from '@kvorum/server/internal/embedded/test-node.js';
 import * as fc from 'fast-check';
 import type { Kv } from '../../kv-interface.js';
 import { Run } from './run.js';
@@ -46,13 +46,16 @@ async function shrink(all: readonly Step[], first: unknown, test: (steps: readon
 }
 
 async function run({ layout, kinds }: Setting, paceMs: number, steps: readonly Step[]): Promise<void> {
-  const node = await testNode();
+  const { node, address } = await openTestNode({}, '127.0.0.1:0');
   try {
     const isSharded = layout === 'in a sharded keyspace';
     if (isSharded) await node.cluster.keyspaces.create('sharded', { shards: 4 });
-    const open = (): Kv =>
-      layout === 'under a prefix' ? node.prefix('app/') : node.keyspace(isSharded ? 'sharded' : 'default');
-    const each = new Run({ node, open, name: isSharded ? '{shop}/q' : 'q' }, kinds, paceMs);
+    const [keyspace, prefix] = [isSharded ? 'sharded' : 'default', layout === 'under a prefix' ? 'app/' : ''];
+    const name = isSharded ? '{shop}/q' : 'q';
+    const open = (): Kv => (prefix === '' ? node.keyspace(keyspace) : node.prefix(prefix));
+    const urlOf = (route: string): string =>
+      `http://${address}/ks/${keyspace}/queues/${encodeURIComponent(name)}/${route}?prefix=${prefix}`;
+    const each = new Run({ node, open, name, urlOf }, kinds, paceMs);
     for (const step of steps) await each.step(step);
     await each.drain();
   } finally {
