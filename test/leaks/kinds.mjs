@@ -77,6 +77,24 @@ export const kinds = {
     events: 2_000,
     event: (rig, n) => kinds.job.event(rig, n, n),
   },
+  // Each step goes to another node.
+  'http-job': {
+    events: 3_000,
+    async event({ client, call }, n, caller) {
+      const path = `POST /queues/http-${caller}`;
+      const [job] = await Promise.all([call(`${path}/take`, { n }), client.queue(`http-${caller}`).add(n)]);
+      const { receipt } = JSON.parse(job);
+      await call(`${path}/extend?receipt=${receipt}`, { n: n + 1, json: 50 });
+      await call(`${path}/done?receipt=${receipt}`, { n: n + 2 });
+    },
+  },
+  'http-lock': {
+    events: 3_000,
+    async event({ call }, n) {
+      const { lease } = JSON.parse(await call(`POST /locks/${n}`, { n }));
+      await call(`DELETE /leases/${lease}`, { n: n + 1 });
+    },
+  },
   scrape: {
     events: 2_000,
     event: ({ call }, n) => call('GET /metrics', { n }),

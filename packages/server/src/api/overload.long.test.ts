@@ -75,6 +75,9 @@ test('calls on keys wait on every API, and run when there is room', { timeout: 2
     grpc.call('etcdserverpb.Lease', 'LeaseGrant', { TTL: 60 }),
     http('PUT', '/kv/k/http', ''),
     http('POST', '/queues/mail/jobs', '{}'),
+    http('POST', '/queues/mail/take'),
+    http('POST', '/locks/a'),
+    http('POST', '/rate-limits/a?limit=1&per=1s'),
     http('POST', '/v3/kv/put', JSON.stringify({ key: base64('k/gateway') })),
     own.set('k/embedded', ''),
     own.list({ prefix: 'other/' }).toArray(),
@@ -85,12 +88,16 @@ test('calls on keys wait on every API, and run when there is room', { timeout: 2
   assert.deepEqual(await keys(), ['k/api', 'k/batch', 'k/embedded', 'k/etcd', 'k/gateway', 'k/grpc', 'k/http']);
 });
 
-test('keep-alives, revokes, unlocks, watches and probes pass the waiting calls', { timeout: 20_000 }, async (t) => {
+test('keep-alives, revokes, unlocks, endings of jobs, watches and probes pass the waiting calls', {
+  timeout: 20_000,
+}, async (t) => {
   const { node, grpc, own, http, setLimits, untilWaiting } = await start(t);
   for (const id of [1n, 2n, 3n, 4n]) await node.kv.grantLease(60_000, id);
   const { id: session } = await node.kv.openSession();
   const lock = await own.lock('embedded');
   const { key } = await grpc.call('v3lockpb.Lock', 'Lock', { name: bytes('lock'), lease: 4 });
+  await own.queue('q').add(1, { group: 'g' });
+  const { receipt } = JSON.parse(await (await http('POST', '/queues/q/take')).text());
   setLimits(0);
   const waiting = grpc.call(KV, 'Set', { key: bytes('k') });
   await untilWaiting(1);
@@ -110,6 +117,8 @@ test('keep-alives, revokes, unlocks, watches and probes pass the waiting calls',
     ['POST', '/leases/3/keep-alive'],
     ['POST', '/v3/lease/keepalive', '{"ID":3}'],
     ['DELETE', '/leases/3'],
+    ['POST', `/queues/q/extend?receipt=${receipt}`, '50'],
+    ['POST', `/queues/q/done?receipt=${receipt}`],
     ['GET', '/kv/k?watch'],
     ['GET', '/readyz'],
     ['GET', '/cluster/members'],

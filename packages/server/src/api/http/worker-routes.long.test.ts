@@ -166,6 +166,23 @@ test('a pause and a rate hold back takes, and the rate is shared with workers of
   for (const value of [10, 11, 12]) assert.equal((await take('&rate=1/100ms&wait=30s')).value, value);
 });
 
+test('takes that wait for a rate cost no more when there are many', async (t) => {
+  const { node, call, untilWaiting } = await start(t);
+  const [queue, { take }] = [node.queue('q'), workerOf(call)];
+  await queue.addMany([1, 2, 3]);
+  await take('&rate=1/1h&timeout=1h');
+  const hangUp = new AbortController();
+  const url = `http://${node.clientAddress}/queues/q/take?wait=60s&rate=1/1h`;
+  const takes = Array.from({ length: 200 }, () => fetch(url, { method: 'POST', signal: hangUp.signal }));
+  await untilWaiting(200);
+  assert.equal((await take('&rate=1/1h&wait=100ms')).status, 204);
+  // Each take that tries has a lease. One with another rate does not wait behind them.
+  assert.ok((await node.leases()).length <= 17);
+  assert.equal((await take('&rate=2/1h')).value, 2);
+  hangUp.abort();
+  await Promise.allSettled(takes);
+});
+
 test('with only HTTP workers, repeating jobs tick and a group without its head goes on', async (t) => {
   const { node, call } = await start(t);
   for (const [keyspace, tag] of [

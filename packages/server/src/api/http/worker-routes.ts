@@ -10,6 +10,8 @@ import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
 import { dropped, JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { keysOf } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
+import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
+import type { Hold } from '@kvorum/client/internal/recipes/queue/running/hold.js';
 import { failing, finishing, Job, type JobParts, keeping } from '@kvorum/client/internal/recipes/queue/running/job.js';
 import { PROGRESS_BYTES_MAX } from '@kvorum/client/internal/recipes/queue/running/progress.js';
 import {
@@ -33,7 +35,7 @@ import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
 import { WAIT_MS, WORKER_NAME_BYTES_MAX } from './limits.js';
-import { openToWrite, writing } from './open-queue.js';
+import { type OpenQueue, openToWrite, writing } from './open-queue.js';
 import { parseBytes, parseText, type QueryOf } from './query.js';
 import {
   answer,
@@ -49,6 +51,7 @@ import {
   required,
   waitUpTo,
 } from './recipe-route.js';
+import { ReplaceTurns } from './replace-turns.js';
 import type { Route, RouteDeps } from './route.js';
 import { checkedJson, objectParts, sendParts, tooLarge } from './stored-json.js';
 
@@ -69,6 +72,10 @@ const receiptParameters = { receipt: parseText, prefix: parseBytes };
 const delayParameters = { ...receiptParameters, delay: parseDelay };
 /** These pass an overload like keep-alives, or it would cost workers their jobs. */
 const ending = { ...writing, isGated: false, parameters: receiptParameters };
+
+/** On a slow line, a take can last for several short windows. */
+const RATE_TAKES_MIN = 16;
+const rateTurns = new WeakMap<RouteDeps, ReplaceTurns>();
 
 const NO_REASON = 'the worker gave no reason';
 const NO_KEEP = 'the job is done, but its result was not stored: its take had no keep, such as keep=1h';
@@ -91,9 +98,12 @@ async function take(exchange: Exchange, query: QueryOf<typeof takeParameters>, n
   if (exchange.isGone) return;
   const signal = node.watches.admit(exchange);
   const queue = await openToWrite(exchange, where, node, { holder: { host: hostOf(exchange), name: worker } });
+  const deadline = new Deadline(queue.deps, { timeoutMs: wait || undefined });
   await node.chores.keep(exchange, queue, wait);
   const taker = new Taker(queue.deps, queue.name, rules.timeoutMs, undefined, rate);
-  const { hold } = (await new Consumer(queue.deps, taker, rules).take({ wait, signal })) ?? {};
+  const takeOne = async () =>
+    (await new Consumer(queue.deps, taker, rules).take({ wait: deadline.leftMs ?? 0, signal }))?.hold;
+  const hold = await (rate === undefined ? takeOne() : inTurn(exchange, node, { ...queue, deadline }, rate, takeOne));
   if (hold === undefined) return exchange.sendNothing(204, ['Cache-Control', 'no-store']);
   if (!(await handOver(exchange, hold.claim.shared.lease, () => taker.attempts.putBack(hold)))) return;
   const text = receiptText(hold, {
@@ -108,6 +118,23 @@ async function take(exchange: Exchange, query: QueryOf<typeof takeParameters>, n
   const { id, group } = hold.keys;
   const fields = { id, attempt: hold.attempt, group, receipt, timeoutMs: rules.timeoutMs };
   return sendParts(exchange, objectParts(fields, { value: hold.row.text() }));
+}
+
+/** Only so many takes compete as a window has room for. One whose wait ends behind them gets no job. */
+function inTurn(
+  exchange: Exchange,
+  node: RouteDeps,
+  { deps, prefix, deadline }: OpenQueue,
+  rate: Rate,
+  take: () => Promise<Hold | undefined>,
+) {
+  const line = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${rate.limit}/${rate.perMs}`;
+  const turn = { exchange, deadline, bodyBytes: 0, atOnce: Math.max(RATE_TAKES_MIN, rate.limit) };
+  let taking: ReturnType<typeof take> | undefined;
+  return rateTurns
+    .getOrInsertComputed(node, () => new ReplaceTurns())
+    .run(line, turn, () => (taking = take()))
+    .catch(() => taking);
 }
 
 /** A cancelled job is extended, too, because its group must wait for as long as it runs. */
