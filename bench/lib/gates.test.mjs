@@ -6,7 +6,10 @@ import { root } from '../../scripts/lib/root.mjs';
 import { parse, visit } from '../../scripts/lib/source.mjs';
 
 /** Targets for elapsed time that can't be replaced by CPU time, each with a reason. */
-const ON_THE_CLOCK = [['jobs, concurrency', 'a ratio to BullMQ in the same run; users compare the rate']];
+const ON_THE_CLOCK = [
+  ['jobs, concurrency', 'a ratio to BullMQ in the same run; users compare the rate'],
+  ['at once to two servers', 'a ratio to the adapter for Redis in the same run; users wait for the burst'],
+];
 
 /** The names of figures with a target for elapsed time, or for something per elapsed time. */
 function timedByTheClock(path, text) {

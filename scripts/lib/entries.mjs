@@ -17,6 +17,7 @@ export const entriesOf = (checkout) => ({
   'express-session': 'client/dist/adapters/express-session.js',
   'express-rate-limit': 'client/dist/adapters/express-rate-limit.js',
   unstorage: 'client/dist/adapters/unstorage.js',
+  'socket.io': 'client/dist/adapters/socket-io.js',
   grpc: 'grpc/dist/index.js',
   main: 'cli/dist/main.js',
   'age-worker': 'server/dist/env/age-worker.js',

@@ -1,9 +1,16 @@
 // For `npm run pack-test`: programs and settings that load the package in every way that users have.
 
 /** The entries that most applications use. */
-const USUAL = ['', '/client', '/testing', '/keyv', '/express-session', '/express-rate-limit', '/unstorage'].map(
-  (path) => `kvorum${path}`,
-);
+const USUAL = [
+  '',
+  '/client',
+  '/testing',
+  '/keyv',
+  '/express-session',
+  '/express-rate-limit',
+  '/unstorage',
+  '/socket.io',
+].map((path) => `kvorum${path}`);
 /** Compiling the types of the other one takes long, so it is left to arethetypeswrong. */
 const ENTRIES = [...USUAL, 'kvorum/grpc'];
 

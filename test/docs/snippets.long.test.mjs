@@ -47,7 +47,7 @@ symlinkSync(join(root, 'node_modules', 'zod'), join(folder, 'node_modules', 'zod
 
 const sections = new Map();
 for (const { heading, code } of ['client', 'recipes', 'queues', 'embedding', 'errors'].flatMap(snippetsOf)) {
-  if (['TLS', 'Testing your code'].includes(heading) || isOfAdapter({ code })) continue;
+  if (['TLS', 'Testing your code', 'Socket.IO'].includes(heading) || isOfAdapter({ code })) continue;
   sections.set(heading, [...(sections.get(heading) ?? []), code]);
 }
 let files = 0;

@@ -65,4 +65,5 @@ await import('./express-rate-limit.test.js');
 await import('./express-session.test.js');
 await import('./keys-of.test.js');
 await import('./keyv.test.js');
+await import('./socket-io.test.js');
 await import('./unstorage.test.js');

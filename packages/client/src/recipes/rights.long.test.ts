@@ -1,17 +1,18 @@
 /** Each recipe and adapter runs with exactly the grants that docs/security.md lists for it. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { KvorumRateLimitStore } from '../adapters/express-rate-limit.js';
 import { kvorumStore } from '../adapters/express-session.js';
 import { KeyvKvorum } from '../adapters/keyv.js';
 import kvorumDriver from '../adapters/unstorage.js';
 import type { Kv } from '../kv-interface.js';
 import { type Grant, rightsOf } from '../testing/guarded-node.js';
+import { startPair } from '../testing/socket-io-rig.js';
 import { memoryNode, shardedKeyspace } from '../testing/suite-node.js';
 
 /** @param other a second client of the same user; @param writer has all rights */
-type Use = (kv: Kv, other: Kv, writer: Kv) => Promise<void>;
+type Use = (kv: Kv, other: Kv, writer: Kv, t: TestContext) => Promise<void>;
 
 const CONFIG = '{shop}/';
 
@@ -117,6 +118,12 @@ const uses: Readonly<Record<string, Use>> = {
     await store.resetKey('a');
     await store.resetAll();
   },
+  async 'Socket.IO'(kv, other, _, t) {
+    const { a, b } = await startPair(t, kv, other);
+    assert.equal((await a.io.fetchSockets()).length, 2);
+    await Promise.all([a.io.close(), b.io.close()]);
+    assert.deepEqual([a.errors, b.errors, await kv.count({ prefix: 'socket.io/servers/' })], [[], [], 0]);
+  },
 };
 
 /** Rows like "| `queue` | readwrite | `queues/NAME/` |". */
@@ -157,7 +164,7 @@ test('recipes and adapters need only the grants that the manual lists', async (t
         users += 1;
         const options = await rights.addUser(`user${users}`, listed.get(what) ?? []);
         const [one, other] = [await rights.connect(options), await rights.connect({ ...options, keyspace })];
-        await use(view(one), view(other), view(node));
+        await use(view(one), view(other), view(node), t);
         await assert.rejects(view(one).get('other'), { code: 'PERMISSION_DENIED' });
         await Promise.all([one.close(), other.close()]);
       });
