@@ -4,7 +4,7 @@
  *
  * To test another way to run workers, pass its `WorkerKind` (`workers.ts`) to {@link checkQueue}.
  */
-import { openTestNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { openTestNode } from '@kvorum/server/internal/embedded/stepped-node.js';
 import * as fc from 'fast-check';
 import type { Kv } from '../../kv-interface.js';
 import { Run } from './run.js';
