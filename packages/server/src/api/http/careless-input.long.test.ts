@@ -196,6 +196,21 @@ const bodies: readonly Body[] = [
       ttl: ['1h', 'absent'],
     },
   ],
+  ['/txn', step, { add: ['q', NAME], job: [1, `null ${TEXT} timestamp`], group: ['g', `absent ${NAME}`] }],
+  [
+    '/txn',
+    step,
+    {
+      add: ['q', NAME],
+      job: [1, `null ${TEXT} timestamp`],
+      id: ['i', `absent ${NAME}`],
+      delay: ['20800d', 'absent'],
+      backoff: ['20800d', 'absent'],
+      priority: [1, 'absent'],
+      attempts: [1, 'absent timestamp'],
+      prefix: ['p/', `absent ${TEXT}`],
+    },
+  ],
   ['/auth/roles', whole, { name: ['r', NAME] }],
   [
     '/auth/users',

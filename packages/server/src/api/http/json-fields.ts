@@ -1,5 +1,5 @@
 /** Reads the fields of a JSON body, and says which one is wrong. */
-import { TIMESTAMP_MIN } from '@kvorum/client/internal/base/quantity.js';
+import { readMsWithUnit, TIMESTAMP_MIN } from '@kvorum/client/internal/base/quantity.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { parseTtl } from './query.js';
 
@@ -11,11 +11,7 @@ export class Fields {
 
   constructor(value: unknown, path: string) {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw refusedWith(
-        path === '' ? 'body' : path,
-        `${path === '' ? 'the body' : path} must be a JSON object`,
-        'a JSON object',
-      );
+      throw refusedWith(path || 'body', `${path || 'the body'} must be a JSON object`, 'a JSON object');
     this.path = path;
     this.#left = new Map(Object.entries(value));
   }
@@ -37,10 +33,11 @@ export class Fields {
     throw this.refuse(name, value, allowed);
   }
 
-  /** In milliseconds, from text with a unit. */
-  ttl(name: string): number | undefined {
+  /** In milliseconds, from text with a unit. @param isDelay a time of zero or less is allowed, and becomes 0 */
+  ttl(name: string, isDelay = false): number | undefined {
     const value = this.take(name);
     if (value === undefined) return undefined;
+    if (isDelay && typeof value === 'string' && readMsWithUnit(value) === 0) return 0;
     // A timestamp is refused, too, but with better advice.
     if (typeof value === 'string' || (typeof value === 'number' && value > TIMESTAMP_MIN))
       return parseTtl(String(value), this.#pathOf(name));
@@ -65,12 +62,10 @@ export class Fields {
     const text = this.text(name);
     const encoded = this.text(`${name}Base64`);
     this.#known.pop();
-    if (text !== undefined && encoded !== undefined)
-      throw refusedWith(
-        this.#pathOf(name),
-        `${this.path === '' ? 'the body' : this.path} has both ${name} and ${name}Base64; use only one`,
-        `only one of ${name} and ${name}Base64`,
-      );
+    if (text !== undefined && encoded !== undefined) {
+      const message = `${this.path || 'the body'} has both ${name} and ${name}Base64; use only one`;
+      throw refusedWith(this.#pathOf(name), message, `only one of ${name} and ${name}Base64`);
+    }
     if (text !== undefined) {
       // A lone surrogate cannot be encoded as UTF-8.
       if (!text.isWellFormed()) throw this.refuse(name, text, 'valid Unicode text, without lone surrogates');

@@ -1,7 +1,7 @@
 /** `POST /txn`: reads and writes that happen together, chosen by comparisons. */
 import { KvorumError } from '@kvorum/protocol';
-import type { TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
-import { operations } from '../../service/operations/operations.js';
+import type { TxnOperationResult } from '../../service/kv-service.js';
+import { refused } from '../../service/refused.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import { jsonBytesMax, readBody } from './body.js';
 import { revisionFields, rowJson, withValues } from './ndjson.js';
@@ -9,7 +9,8 @@ import { sendJsonPieces } from './paced-writer.js';
 import { parseTimeout } from './query.js';
 import { conditionRefused } from './request-headers.js';
 import { route } from './route.js';
-import { readTxn } from './txn-json.js';
+import { commitTxn, type JsonResult } from './txn-jobs.js';
+import { readTxn, type Step } from './txn-json.js';
 
 export const txnRoute = route(
   {
@@ -23,9 +24,9 @@ export const txnRoute = route(
     conditions: (header) =>
       conditionRefused(header, 'put the condition into "if", as in {"if": [{"key": "a", "modRevision": 3}]}'),
   },
-  async (exchange, { timeout }) => {
+  async (exchange, { timeout }, node) => {
     const txn = readTxn(await readBody(exchange, jsonBytesMax(exchange), tooLarge));
-    const result = await exchange.execute(operations.txn, { txn, options: {} }, timeout);
+    const result: JsonResult = await commitTxn(exchange, node, txn, timeout);
     const branch = result.succeeded ? txn.success : txn.failure;
     checkReads(branch, result);
     const rows = result.results.flatMap((each) => (each.kind === 'get' ? each.rows : []));
@@ -36,27 +37,28 @@ export const txnRoute = route(
   },
 );
 
-function checkReads(branch: readonly TxnOperation[], { revision, results, isCompacted }: TxnResult): void {
+function checkReads(branch: readonly Step[], { revision, results, isCompacted }: JsonResult): void {
   if (isCompacted) throw lostReads('COMPACTED', revision, 'compaction has deleted this revision in the meantime');
-  const isOfKey = (operation?: TxnOperation) => operation?.kind === 'get' && operation.rangeEnd === undefined;
+  const isOfKey = (operation?: Step) => operation?.kind === 'get' && operation.rangeEnd === undefined;
   // Fails instead of returning null, which would mean that the key does not exist.
   if (results.some((result, at) => result.kind === 'get' && result.isMore && isOfKey(branch[at])))
     throw lostReads('REQUEST_TOO_LARGE', revision, 'the result is too large');
 }
 
-function* answerOf(branch: readonly TxnOperation[], { succeeded, revision, results }: TxnResult): Generator<string> {
+function* answerOf(branch: readonly Step[], { succeeded, revision, results }: JsonResult): Generator<string> {
   yield `{"succeeded":${succeeded},"revision":${revision},"results":[`;
   for (const [at, result] of results.entries()) {
     if (at > 0) yield ',';
     if (result.kind === 'put') yield `{${revisionFields({ modRevision: revision, ...result })}}`;
     else if (result.kind === 'delete') yield `{"deleted":${result.deleted}}`;
     else if (result.kind === 'increment') yield `{"value":${result.value}}`;
+    else if (result.kind === 'add') yield JSON.stringify(result, ['id', 'added']);
     else yield* rowsOf(branch[at], result);
   }
   yield ']}';
 }
 
-function* rowsOf(operation: TxnOperation | undefined, result: TxnOperationResult): Generator<string> {
+function* rowsOf(operation: Step | undefined, result: TxnOperationResult): Generator<string> {
   if (result.kind !== 'get' || operation?.kind !== 'get') throw new Error('the results do not match the transaction');
   const isRange = operation.rangeEnd !== undefined;
   yield isRange ? '{"rows":[' : result.rows.length === 0 ? 'null' : '';
@@ -72,10 +74,5 @@ function lostReads(code: 'COMPACTED' | 'REQUEST_TOO_LARGE', currentRevision: num
 }
 
 function tooLarge(bytesMax: number): KvorumError {
-  const allowed = `${bytesMax} bytes`;
-  return new KvorumError('REQUEST_TOO_LARGE', `transaction too large; allowed: ${allowed}`, {
-    field: 'body',
-    allowed,
-    mayHaveHappened: false,
-  });
+  return refused('body', 'transaction too large', `${bytesMax} bytes`, 'REQUEST_TOO_LARGE');
 }

@@ -34,6 +34,8 @@ interface Caller {
   readonly closer?: Closer | undefined;
   /** Waits for the earlier calls with the job's id. */
   readonly inTurn?: (id: string) => Promise<void>;
+  /** For a transaction that is only checked, and never sent: nothing is read or written, and this stands for the read. */
+  readonly dryEnd?: End | undefined;
 }
 
 /** A job in a transaction. */
@@ -98,14 +100,14 @@ export class TxnAdder {
   async #partOf(job: Pending, caller: Caller): Promise<Part & { readonly id: string }> {
     const deps = this.#deps;
     const { id, json, settings, series, index, known, renewals } = job;
-    const { group, delayMs = 0 } = settings;
+    const [{ group, delayMs = 0 }, { closer, dryEnd }] = [settings, caller];
     const isFirst = series !== undefined && index === 0;
     const place = (renewals > 0 && !isFirst ? series?.place : undefined) ?? this.#placeOf(job, caller);
     if (isFirst) series.place = place;
     const { aheadMs, ...end } = await place;
     const call = { deps, prefix: end.prefix, deadline: caller.deadline };
     if (id !== undefined) await caller.inTurn?.(id);
-    const state = id === undefined ? undefined : await (renewals === 0 ? readId : readFreeId)(call, id);
+    const state = id === undefined || dryEnd ? undefined : await (renewals === 0 ? readId : readFreeId)(call, id);
     // The index stays 0, because only a job that is added alone has its `order` key deleted when it becomes the head.
     const chance = (end.chance + index * CHANCE_STEP) % 1;
     const position = { ...end, timeMs: Math.max(end.timeMs + delayMs, aheadMs), chance, index: 0 };
@@ -134,7 +136,7 @@ export class TxnAdder {
     }
     const renew = (options: CallOptions): Promise<Part> => {
       const next = { ...job, known: keys, renewals: renewals + 1, sinceMs: job.sinceMs ?? deps.clock.nowMs() };
-      return this.#partOf(next, { deadline: new Deadline(deps, options), closer: caller.closer });
+      return this.#partOf(next, { deadline: new Deadline(deps, options), closer, dryEnd });
     };
     const onFailure = (): void => settings.onDuplicate?.(keys.id);
     return { id: keys.id, nested, optional, onFailure, guard, renew: keys.pointer ? renew : undefined };
@@ -145,7 +147,7 @@ export class TxnAdder {
     const aheadMs = group === undefined || job.renewals < 2 ? 0 : await this.#timeAhead(job, group, caller);
     const chance = ((this.#chance ?? this.#deps.random.next()) + CHANCE_STEP) % 1;
     this.#chance = chance + ((job.series?.length ?? 1) - 1) * CHANCE_STEP;
-    return { ...(await this.#end(job.settings, caller)), chance, aheadMs };
+    return { ...(caller.dryEnd ?? (await this.#end(job.settings, caller))), chance, aheadMs };
   }
 
   /** Reads the group's last job, because its time can be later than that of any `order` key, as after an import. */
