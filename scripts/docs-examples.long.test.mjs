@@ -4,9 +4,6 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { runInThisContext } from 'node:vm';
-import { transformSync } from 'esbuild';
-import { testNode } from 'kvorum/testing';
 import { root } from './lib/root.mjs';
 import { run, tool } from './lib/run.mjs';
 
@@ -64,25 +61,4 @@ test('the tests in embedding.md pass', async (t) => {
     passed.push(/^# pass (\d+)/m.exec(result.output)?.[1]);
   }
   assert.deepEqual(passed, ['3']);
-});
-
-test('the recipe in queues.md adds the last job once, also if parts run twice or together', async (t) => {
-  const kv = await testNode();
-  t.after(() => kv.close());
-  const [, source] = /### After several jobs.*?```ts\n(.*?)```/s.exec(
-    readFileSync(join(root, 'docs/queues.md'), 'utf8'),
-  );
-  const partDone = runInThisContext(`(kv) => ${transformSync(source, { loader: 'ts' }).code}`)(kv);
-  const publish = kv.queue('publish');
-  const waitingAfter = async (video, parts) => {
-    await Promise.all(parts.map((part) => partDone(video, part, 3)));
-    return (await publish.counts()).waiting;
-  };
-  assert.equal(await waitingAfter('a', [1, 1, 2, 2]), 0);
-  assert.equal(await waitingAfter('a', [3]), 1);
-  const job = await publish.take();
-  assert.deepEqual(job.value, { video: 'a' });
-  await job.done();
-  assert.equal(await waitingAfter('a', [3, 1]), 0);
-  assert.equal(await waitingAfter('ab', [1, 2, 3, 1, 2, 3]), 1);
 });

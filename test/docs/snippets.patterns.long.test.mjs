@@ -1,5 +1,6 @@
 /**
- * The programs of docs/patterns.md, and one of queues.md, as printed, with concurrent callers and killed processes.
+ * The programs of docs/patterns.md, as printed, with concurrent callers and killed processes. The pipeline has its own
+ * file, snippets.pipeline.long.test.mjs.
  *
  * A process can die between any two of its writes. So where a program keeps several keys in agreement, the test checks
  * them at every revision. The tests run side by side, because some wait for a lease of ten seconds.
@@ -28,7 +29,7 @@ after(() => rmSync(folder, { recursive: true }));
 
 // The page becomes a module that takes `kv` and `console`, and returns all its functions.
 const IMPORT = /^import .*\n/gm;
-const source = [...snippetsOf('patterns'), ...snippetsOf('queues').filter(({ code }) => code.includes('partDone'))]
+const source = snippetsOf('patterns')
   .map(({ code }) => code)
   .join('\n');
 const names = [...source.matchAll(/^async function (\w+)/gm)].map(([, name]) => name).join(', ');
@@ -349,21 +350,6 @@ describe('the patterns', { concurrency: true, timeout: 120_000 }, () => {
     load.finish('loaded');
     assert.equal(await value, 'loaded');
     assert.ok(errors.length > 0);
-  });
-
-  test('parts that all run twice add one job, and a part without its numbers adds none', async (t) => {
-    const { kv, apps } = await start(t);
-    for (const args of [
-      [undefined, 0, 1],
-      ['cat', undefined, 1],
-      ['cat', 0],
-    ])
-      await assert.rejects(apps[0].partDone(...args), /a part needs/);
-    const waiting = async () => (await kv.queue('publish').counts()).waiting;
-    await times(998, (index) => apps[index % 2].partDone('cat', index >> 1, 500));
-    assert.equal(await waiting(), 0);
-    await times(2, (index) => apps[index].partDone('cat', 499, 500));
-    assert.equal(await waiting(), 1);
   });
 
   test('a load does not hold up a name that begins with its own', async (t) => {
