@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { startNode } from 'kvorum';
-import { npmCommand, run, tool } from '../scripts/lib/run.mjs';
+import { run, tool } from '../scripts/lib/run.mjs';
 import { isOfAdapter, snippetsOf } from '../test/docs/snippets.mjs';
+import { installApplication } from '../test/lib/application.mjs';
 
 /** Each adapter is assigned to the type that its library declares. */
 const TYPED = `
@@ -66,24 +66,7 @@ const TSCONFIG = {
 };
 
 const folder = dirname(fileURLToPath(import.meta.url));
-const application = mkdtempSync(join(tmpdir(), 'kvorum-example-'));
-after(() => rmSync(application, { recursive: true, force: true }));
-
-/** Undefined, or why npm could not install the packages. */
-async function install(...packages) {
-  writeFileSync(join(application, 'package.json'), '{ "private": true, "type": "module" }');
-  const packed = await run(process.execPath, [join(folder, '..', 'scripts', 'pack.mjs')]);
-  const [, path] = /npm install "?(.*\.tgz)/.exec(packed.output) ?? assert.fail(packed.output);
-  const file = join(application, basename(path));
-  renameSync(path, file);
-  const { command, prefix } = npmCommand();
-  const quick = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund', '--fetch-retries=0'];
-  const args = [...prefix, 'install', ...quick, file, ...packages];
-  const { code, output } = await run(command, args, { cwd: application });
-  return code === 0 ? undefined : `npm can't install ${packages.join(', ')}: ${output.trim().split('\n')[0]}`;
-}
-
-const skip = await install(
+const { application, skip } = await installApplication(
   'express@5',
   'express-session@1',
   'express-rate-limit@8',
