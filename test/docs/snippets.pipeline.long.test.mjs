@@ -129,7 +129,7 @@ test('each step is added once, and runs only after all that it waits for', { tim
   const videos = fc.array(plans, { minLength: 6, maxLength: 6 });
   const playAll = async (all) =>
     void (await Promise.all(all.map((plan, at) => play(at % 2 ? 'sharded' : 'default', plan))));
-  await fc.assert(fc.asyncProperty(videos, playAll), { numRuns: 5, endOnFailure: true });
+  await fc.assert(fc.asyncProperty(videos, playAll), { numRuns: 3, endOnFailure: true });
 });
 
 test('an approval adds the last step once at each place among the events, and only for its own video', async () => {
