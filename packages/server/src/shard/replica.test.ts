@@ -101,6 +101,7 @@ class StuckTransport implements Transport {
   isDown = (): boolean => false;
   flush = (): void => undefined;
   isConnected = (): boolean => false;
+  roundTripMs = (): undefined => undefined;
   introductionOf = (): undefined => undefined;
   metPeers = (): readonly number[] => [];
   close = (): Promise<void> => Promise.resolve();

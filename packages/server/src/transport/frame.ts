@@ -44,6 +44,9 @@ export const FrameType = {
   callBody: 7,
   callAnswer: 8,
   callFailure: 9,
+  /** Since version 10. A mark is empty. Its echo has a u32: the microseconds that the mark may have waited. */
+  mark: 10,
+  echo: 11,
   snapshotHeader: 16,
   snapshotChunk: 17,
   snapshotTrailer: 18,

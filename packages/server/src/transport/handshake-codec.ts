@@ -20,8 +20,11 @@ export const MAGIC = 0x4d52564b;
 
 /** The protocol of 0.7.0, with feature level 8 (feature-protocols.ts). Older nodes are refused. */
 export const PROTOCOL_MIN = 9;
-/** 10: feature level 9. */
+/** 10: feature level 9, and marks. */
 export const PROTOCOL_MAX = 10;
+
+/** From this version on, the other end echoes marks. */
+export const MARKS_PROTOCOL = 10;
 
 /** The version used by both ends: the highest that both support. */
 export function protocolOf(own: Pick<Hello, 'protocolMax'>, peer: Pick<Hello, 'protocolMax'>): number {

@@ -57,6 +57,8 @@ export interface PeerConnectionDeps {
    */
   isFormed(): boolean;
   onClosed(reason: string): void;
+  /** A mark or an echo has arrived. */
+  onMark?(type: number, body: Uint8Array): void;
 }
 
 /** From the end of the handshake to the loss of the link. What cannot be queued is refused at once. */
@@ -138,6 +140,7 @@ export class PeerConnection implements FrameLinkHandler {
   }
 
   onFrame(type: number, body: Uint8Array): void {
+    if (type === FrameType.mark || type === FrameType.echo) return this.#deps.onMark?.(type, body);
     if (type !== FrameType.batch) throw new UnknownKindError(`frame type ${type}`);
     const reader = new ByteReader(body);
     while (reader.left > 0) {

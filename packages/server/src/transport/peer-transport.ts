@@ -24,6 +24,7 @@ import { PeerNames } from './peer-names.js';
 import { PeerPort } from './peer-port.js';
 import { Peer, type PeerCounters, type PeerDeps } from './peer.js';
 import { type FirstFrame, PeerListener } from './peer-listener.js';
+import { LoopLag } from './round-trips.js';
 import { SnapshotStreams } from './snapshot-streams.js';
 import { UnknownPeerLog } from './unknown-peer-log.js';
 import {
@@ -69,6 +70,7 @@ export class PeerTransport implements Transport {
   readonly #peers = new Map<number, Peer>();
   readonly #links: LinkSet;
   readonly #peerListener: PeerListener;
+  readonly #lag: LoopLag;
   #dirty = new Set<Peer>();
   readonly #flush = () => this.flush();
   /** The peers to put into `#peers` once there is a handler. */
@@ -87,6 +89,7 @@ export class PeerTransport implements Transport {
     this.#options = options;
     const { env, identity, identities, onCall } = deps;
     this.#links = new LinkSet(env.clock, options);
+    this.#lag = new LoopLag(env.clock);
     this.#runs = new AdmittedRuns({
       clock: env.clock,
       finder: deps.finder,
@@ -142,6 +145,7 @@ export class PeerTransport implements Transport {
       random,
       network,
       handler,
+      lag: this.#lag,
       isFormed: () => this.isFormed,
       onDialed: (peer: Peer, connection: Connection) => this.#onDialed(peer, connection),
       onLost: (peer: Peer, reason: string) =>
@@ -263,6 +267,10 @@ export class PeerTransport implements Transport {
     return this.#peers.get(to)?.isDown === true;
   }
 
+  roundTripMs(to: number): number | undefined {
+    return this.#peers.get(to)?.roundTrips.smallestMs;
+  }
+
   /** Why a peer is not connected, if known. */
   obstacleTo(to: number): string | undefined {
     return this.#peers.get(to)?.obstacle;
@@ -307,6 +315,7 @@ export class PeerTransport implements Transport {
 
   #tick(): void {
     this.#handshakes.tick();
+    if (this.#peers.size > 0) this.#lag.measure();
     for (const peer of this.#peers.values()) peer.tick();
   }
 

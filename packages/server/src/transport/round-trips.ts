@@ -1,0 +1,59 @@
+/**
+ * The distance to a peer, from the times that marks take to come back. A sample is never shorter than the true round
+ * trip, but a busy event loop or a full line makes it longer. So any sample can lower the result, and only a window of
+ * undisturbed samples can raise it.
+ */
+import type { Clock } from '../env/env.js';
+
+/** The pause between two samples, once the window is full. Until then, each tick takes one. */
+export const SAMPLE_MS = 2000;
+/** The window has this many samples, so a longer way shows after 16 s. */
+export const SAMPLES_MAX = 8;
+/** Fewer samples give no result, because the first ones are taken while a node starts. */
+const SAMPLES_MIN = 3;
+/** The loops of both ends may add this much to a sample, or a quarter of it. */
+const LAG_MS_MAX = 2;
+
+/** One per peer. It outlasts connections. */
+export class RoundTrips {
+  readonly #samples: number[] = [];
+  #smallestMs: number | undefined;
+
+  get smallestMs(): number | undefined {
+    return this.#smallestMs;
+  }
+
+  get isFull(): boolean {
+    return this.#samples.length === SAMPLES_MAX;
+  }
+
+  /** @param lagMs how much of the sample may be waiting instead of distance; infinite on a full line */
+  add(sampleMs: number, lagMs: number): void {
+    const isDisturbed = lagMs > Math.max(LAG_MS_MAX, sampleMs / 4);
+    if (isDisturbed && sampleMs > (this.#smallestMs ?? LAG_MS_MAX)) return;
+    if (this.isFull) this.#samples.shift();
+    if (this.#samples.push(sampleMs) >= SAMPLES_MIN) this.#smallestMs = Math.min(...this.#samples);
+  }
+}
+
+/** How long input waits for this node's event loop. One per transport. */
+export class LoopLag {
+  /** The length of a recent turn. It halves with each shorter one, so that a single short turn hides no overload. */
+  ms = 0;
+  readonly #clock: Pick<Clock, 'nowMs' | 'defer'>;
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'defer'>) {
+    this.#clock = clock;
+  }
+
+  /** Times the next whole turn. It sets no timer, which would wake an idle process once more. */
+  measure(): void {
+    const clock = this.#clock;
+    clock.defer(() => {
+      const startMs = clock.nowMs();
+      clock.defer(() => {
+        this.ms = Math.max(this.ms / 2, clock.nowMs() - startMs);
+      });
+    });
+  }
+}
