@@ -42,7 +42,10 @@ const ROWS = {
     'server/src/service/watch/limits.ts',
     'READ_AHEAD_BYTES_MAX',
   ],
-  'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
+  'watches of a node over HTTP, with the requests that wait for a job, a result or a lock': [
+    'server/src/api/http/limits.ts',
+    'WATCH_STREAMS_MAX',
+  ],
   'HTTP requests that wait at a node to `replace` a job': [
     'server/src/api/http/limits.ts',
     'REPLACE_WAITING_BYTES_MAX',

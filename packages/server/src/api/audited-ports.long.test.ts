@@ -20,7 +20,7 @@ import {
   testEachRow,
 } from './testing/audited-calls.js';
 
-const NEVER = `GET /Health,GET /health,GET /livez,GET /metrics,GET /readyz,GET /ui/{file},GET /version,KV/KeepAliveLease,KV/KeepAliveSession,Lease/LeaseKeepAlive,POST /leases/{id}/keep-alive`;
+const NEVER = `GET /Health,GET /health,GET /livez,GET /metrics,GET /readyz,GET /ui/{file},GET /version,KV/KeepAliveLease,KV/KeepAliveSession,Lease/LeaseKeepAlive,POST /leases/{id}/keep-alive,POST /queues/{id}/extend`;
 
 test('the rows that never get a line are those that were reviewed', () => {
   const rows = [...ownRoutes.map(rowOfRoute), ...methods.map(rowOfMethod)];
@@ -34,6 +34,16 @@ test('the rows that never get a line are those that were reviewed', () => {
 });
 
 testEachRow('all', 'ann');
+
+test('the ticks that a node adds for a worker over HTTP have the name of that user', async (t) => {
+  const { node, lines } = await start(t, 'writes');
+  await ask(node, 'PUT', '/queues/q/repeating?name=a&every=100ms&overlap=skip', 'ann', '1');
+  await lines.take();
+  await ask(node, 'POST', '/queues/q/take', 'ann');
+  const found = await lines.take(3);
+  assert.match(JSON.stringify(found), /queues\/q\/repeat\/a/);
+  assert.deepEqual(new Set(found.map(({ user, address }) => `${user} ${address}`)), new Set(['ann 127.0.0.1']));
+});
 
 test('a forwarded request has its one line on the node where it arrives', async (t) => {
   const logs = [new AuditLines(), new AuditLines()];

@@ -48,7 +48,7 @@ async function start(t: TestContext) {
     new Promise<IncomingMessage>((resolve, reject) => {
       const headers = user === undefined ? more : { ...more, Authorization: `Bearer ${tokenOf(user)}` };
       // Unlike a value, a job cannot be empty.
-      const body = method === 'POST' && path.endsWith('/jobs') ? '1' : undefined;
+      const body = (method === 'POST' && path.endsWith('/jobs')) || path.includes('every=') ? '1' : undefined;
       request(`http://${address}${path}`, { method, headers, agent: false }, resolve).on('error', reject).end(body);
     });
   const call = async (...asked: Parameters<typeof open>) => {
@@ -71,7 +71,9 @@ test('the rows that need no right, or only a user, are those that were reviewed'
 });
 
 test('every route refuses callers without its right, before it reads parameters or a body', async (t) => {
-  const { call } = await start(t);
+  const { node, call } = await start(t);
+  await node.put('queues/7/jobs/1', '1');
+  const { receipt } = JSON.parse((await call('no-root', 'POST', '/queues/7/take')).body);
   for (const row of routes.filter(({ access }) => access !== 'open')) {
     for (const method of row.methods) {
       const [target, name] = [targetOf(row), `${method} ${row.path}`];
@@ -84,6 +86,10 @@ test('every route refuses callers without its right, before it reads parameters 
       const keys = target
         .replace('?expire', '?expire=1s')
         .replace(/\/(job|result|retry|run-now)$/, '$&?id=7')
+        .replace(/\/(done|fail|bury|postpone|release|extend)$/, `$&?receipt=${receipt}`)
+        .replace('/postpone?', '$&delay=1s&')
+        .replace(/\/repeating$/, { PUT: '$&?name=a&every=1s', DELETE: '$&?name=a' }[String(method)] ?? '$&')
+        .replace(/^\/rate-limits.*/, '$&?limit=1&per=1s')
         .replace(method === 'POST' ? /\/clear$/ : /\/jobs$/, '$&?state=dead');
       assert.equal(
         (await call(isForKeys ? 'ann' : `no-${row.access}`, method, isForKeys ? keys : bad)).status,

@@ -72,6 +72,23 @@ const freeTexts: Record<string, string> = {
   'PUT /cluster/settings?historyBytes=#': '400 400 400 400',
   'PUT /keyspaces/7?maxBytes=#': '400 400 400 400',
   'PUT /keyspaces/7?splitAt=#': '400 400 400 400',
+  'DELETE /queues/7/repeating?name=#': '400 404 404 404',
+  'DELETE /queues/7/repeating?prefix=#&name=a': '404 404 404 404',
+  'GET /queues/7/repeating?prefix=#': '200 200 200 200',
+  'POST /locks/7?prefix=#': '200 200 200 200',
+  'POST /queues/7/take?prefix=#&wait=0': '200 200 200 200',
+  'POST /queues/7/take?worker=#&wait=0&prefix=none': '400 204 204 204',
+  'POST /rate-limits/7?prefix=#&limit=1&per=1s': '200 200 200 200',
+  'PUT /queues/7/repeating?cron=#&name=a': '400 400 400 400',
+  'PUT /queues/7/repeating?name=#&every=1h': '400 200 200 200',
+  'PUT /queues/7/repeating?overlap=#&name=a&every=1h': '400 400 400 400',
+  'PUT /queues/7/repeating?prefix=#&name=a&every=1h': '200 200 200 200',
+  'PUT /queues/7/repeating?timeZone=#&name=a&cron=0+0+*+*+*': '400 400 400 400',
+  ...Object.fromEntries(
+    ['done', 'fail', 'bury', 'postpone', 'release', 'extend'].flatMap((route) =>
+      ['prefix', 'receipt'].map((name) => [`POST /queues/7/${route}?${name}=#`, '400 400 400 400']),
+    ),
+  ),
 };
 
 /** They have no parameters, and ignore a query: probes, pages, and etcd's gateway. The demo's routes are off. */
@@ -133,7 +150,7 @@ test('free text is taken literally, or refused', async (t) => {
   for (const request of Object.keys(freeTexts)) {
     const statuses = [];
     for (const text of TEXTS) {
-      const body = request.startsWith('POST /queues/7/jobs') ? '1' : undefined;
+      const body = /^(POST .queues.7.jobs|PUT .queues)/.test(request) ? '1' : undefined;
       statuses.push((await call(request.replace('#', text), body, 'progress')).status);
     }
     found[request] = statuses.join(' ');
@@ -141,20 +158,29 @@ test('free text is taken literally, or refused', async (t) => {
   assert.deepEqual(found, freeTexts);
 });
 
+/** The other parameters that a request needs. */
+async function restOf(call: Call, { path }: Route, name: string): Promise<string> {
+  if (/\/(fail|postpone)$/.test(path))
+    return `&receipt=${JSON.parse((await call('POST /queues/7/take')).text).receipt}`;
+  if (path.endsWith('/repeating')) return name === 'every' ? '&name=a' : '&name=a&every=1h';
+  return /^\/(locks|rate-limits)/.test(path) ? '&limit=10' : '';
+}
+
 test('a time in a query needs a unit, and a timestamp gets advice', async (t) => {
   const call = await startHttpNode(t);
   const times = parameters.filter(({ parser }) => takes(parser, '3650d') && !takes(parser, 'NaN'));
   assert.deepEqual(
     times.map(({ name }) => name),
-    ['ttl', 'ttl', 'expire', 'ttl', 'delay', 'backoff', 'age'],
+    'ttl ttl expire ttl delay backoff timeout backoff keep delay delay every backoff ttl per age'.split(' '),
   );
   for (const { route, name } of times) {
-    const body = route.group === 'queue' ? '1' : undefined;
+    const body = /\/(jobs|repeating)$/.test(route.path) ? '1' : undefined;
     assert.equal((await call(requestOf(route, name, '60'), body)).status, 400, name);
     const { error } = await call(requestOf(route, name, `${TIMESTAMP}`), body);
     assert.match(String(error['message']), /^\w+ looks like a timestamp: give the time from now on instead; allowed/);
     for (const time of name === 'age' ? [] : ['3650d', '20800d', `${Date.now()}ms`]) {
-      const request = requestOf(route, name, time);
+      if (/\/(take|fail|postpone)$/.test(route.path)) await call('POST /queues/7/jobs', '1');
+      const request = requestOf(route, name, time) + (await restOf(call, route, name));
       assert.equal((await call(request, route.name === 'put' ? '1' : body)).status, 200, request);
     }
   }

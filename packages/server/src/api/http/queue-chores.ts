@@ -1,7 +1,7 @@
 /**
  * What `work` does beside its jobs, for queues whose workers use HTTP: it adds the ticks of repeating jobs, repairs
  * groups, and deletes leftovers. Starting that reads all schedules and groups, so it outlasts the request, for each
- * queue and user. It has that user's rights.
+ * queue and user. It has that user's rights, and their name in the audit log.
  */
 import { isTransient } from '@kvorum/client/internal/base/error-kinds.js';
 import { GroupRepair } from '@kvorum/client/internal/recipes/queue/groups/group-repair.js';
@@ -10,7 +10,7 @@ import { Ticker } from '@kvorum/client/internal/recipes/queue/repeating/ticker.j
 import { type Chore, keepRunning } from '@kvorum/client/internal/recipes/queue/running/worker.js';
 import { pause } from '@kvorum/client/internal/recipes/recipe.js';
 import type { Timer } from '../../env/env.js';
-import type { Caller } from '../../rights/caller.js';
+import type { Call } from '../../service/execute.js';
 import type { Exchange } from './exchange.js';
 import type { OpenQueue } from './open-queue.js';
 import type { Requester } from './recipe-calls.js';
@@ -22,7 +22,7 @@ type ChoresDeps = Pick<RouteDeps, 'authorizer' | 'clock' | 'execute' | 'log' | '
 /** The chores of one queue and user. */
 interface Chores {
   /** Of the latest request, because a token can end. */
-  caller: Caller;
+  from: Pick<Call, 'caller' | 'origin'>;
   endMs: number;
   readonly stop: AbortController;
   /** Resolves when the ticks that were due have their jobs, or after a short time. */
@@ -51,11 +51,12 @@ export class QueueChores {
   keep(exchange: Exchange, queue: OpenQueue, waitMs: number): Promise<void> | undefined {
     if (this.#isStopped) return undefined;
     const { clock, authorizer } = this.#node;
-    const { caller, keyspace, historyId } = exchange;
+    const { caller, keyspace, historyId, api, connection, audited } = exchange;
+    const from: Chores['from'] = { caller, origin: { api, connection, audited } };
     const key = [authorizer.ownerOf(caller)?.id, keyspace, historyId, queue.deps.prefix.prefix(queue.prefix)].join('/');
     const known = this.#all.get(key);
-    const chores = known ?? { caller, endMs: 0, stop: new AbortController(), begun: Promise.withResolvers<void>() };
-    chores.caller = caller;
+    const chores = known ?? { from, endMs: 0, stop: new AbortController(), begun: Promise.withResolvers<void>() };
+    chores.from = from;
     chores.endMs = Math.max(chores.endMs, clock.nowMs() + waitMs + LINGER_MS);
     this.#all.delete(key);
     this.#all.set(key, chores);
@@ -93,7 +94,7 @@ export class QueueChores {
       historyId,
       isGone: false,
       execute: (operation, request, timeoutMs) =>
-        execute(operation, request, { keyspace: keyspace ?? '', caller: chores.caller, timeoutMs, historyId }),
+        execute(operation, request, { keyspace: keyspace ?? '', ...chores.from, timeoutMs, historyId }),
     };
     const deps = await recipeDeps(requester, { random, isDraining: false }, keys, { timeoutMs: undefined });
     const report = (error: unknown): void => {

@@ -33,6 +33,9 @@ const queries: Record<string, string> = {
   'POST /queues/{id}/run-now': 'id=7',
   'POST /queues/{id}/retry': 'id=7',
   'POST /queues/{id}/clear': 'state=waiting',
+  'POST /queues/{id}/take': 'wait=0',
+  'POST /locks/{name}': 'wait=0',
+  'POST /rate-limits/{name}': 'limit=1&per=1h',
   'POST /compact': 'revision=1',
 };
 const bodies: Record<string, string> = {
@@ -123,10 +126,12 @@ export function testEachRow(audit: 'off' | 'admin' | 'writes' | 'all', user: str
     const check = async (level: string, isOpen: boolean, name: string, asked: Promise<unknown>): Promise<void> => {
       const isWanted = audit === 'all' ? level !== 'never' : levelsOf[audit].some((each) => each === level);
       await asked;
-      const found = await lines.take(Number(isWanted), name);
+      // A lock is a lease and a transaction.
+      const count = isWanted && user === 'ann' && name === 'POST /locks/{name}' ? 2 : Number(isWanted);
+      const found = await lines.take(count, name);
       // The keyspace 7 was created before.
       const isDrop = level === 'always' && user === 'ann';
-      assert.equal(found.length, Number(isWanted || isDrop), `${name}: ${JSON.stringify(found)}`);
+      assert.equal(found.length, Math.max(count, Number(isDrop)), `${name}: ${JSON.stringify(found)}`);
       for (const line of found) {
         assert.equal(line.address, '127.0.0.1', name);
         if (isOpen) continue;
