@@ -244,6 +244,17 @@ test('a result that cannot be stored does not make the job run again, and the an
   assert.equal(await queue.get(unkept), undefined);
 });
 
+test('a worker that cannot send its result says why, and the caller learns that', async (t) => {
+  const { node, call } = await start(t);
+  const [queue, { take, send }] = [node.queue('q'), workerOf(call)];
+  const id = await queue.add(1);
+  const job = await take('&keep=1h');
+  assert.equal((await send('done&dropped=no', job, '1')).status, 400);
+  const dropped = 'the job is done, but its result was not stored: it is a set';
+  assert.deepEqual(await send('done&dropped=it+is+a+set', job), { ...HELD, dropped });
+  await assert.rejects(queue.result(id), { code: 'RESULT_DROPPED', message: new RegExp(dropped) });
+});
+
 test('workers empty a full keyspace, without progress or results, and bury the largest job', async (t) => {
   const { node, call } = await start(t);
   await call('PUT /keyspaces/small?replicas=1&maxBytes=4MiB');

@@ -8,7 +8,7 @@ import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
-import { dropped, JsonText } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
+import { dropped, JsonText, Unstorable } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { keysOf } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
 import type { Hold } from '@kvorum/client/internal/recipes/queue/running/hold.js';
@@ -30,7 +30,7 @@ import { checkId } from '@kvorum/client/internal/recipes/queue/adding/new-job.js
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { operations } from '../../service/operations/operations.js';
-import { refusedWith } from '../../service/refused.js';
+import { conflict, refusedWith } from '../../service/refused.js';
 import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
@@ -70,6 +70,8 @@ const takeParameters = {
 };
 const receiptParameters = { receipt: parseText, prefix: parseBytes };
 const delayParameters = { ...receiptParameters, delay: parseDelay };
+/** With `dropped`, a worker says why it has no result to send, so that a caller does not take that for an empty one. */
+const doneParameters = { ...receiptParameters, dropped: parseText };
 /** These pass an overload like keep-alives, or it would cost workers their jobs. */
 const ending = { ...writing, isGated: false, parameters: receiptParameters };
 
@@ -83,7 +85,7 @@ const NO_KEEP = 'the job is done, but its result was not stored: its take had no
 export const workerRoutes: readonly Route[] = [
   recipeRoute({ ...writing, path: '/queues/{id}/take', parameters: takeParameters }, take),
   recipeRoute({ ...ending, path: '/queues/{id}/extend', audit: 'never' }, extend),
-  recipeRoute({ ...ending, path: '/queues/{id}/done' }, done),
+  recipeRoute({ ...ending, path: '/queues/{id}/done', parameters: doneParameters }, done),
   recipeRoute({ ...ending, path: '/queues/{id}/fail', parameters: delayParameters }, fail),
   recipeRoute({ ...ending, path: '/queues/{id}/bury' }, bury),
   recipeRoute({ ...ending, path: '/queues/{id}/postpone', parameters: delayParameters }, postpone),
@@ -157,10 +159,12 @@ async function extend(exchange: Exchange, query: ReceiptQuery, node: RouteDeps):
   }
 }
 
-async function done(exchange: Exchange, query: ReceiptQuery, node: RouteDeps): Promise<void> {
+async function done(exchange: Exchange, query: QueryOf<typeof doneParameters>, node: RouteDeps): Promise<void> {
   const receipt = receiptOf(exchange, query);
   const body = await readBody(exchange, requestBytesMax, tooLarge('result'));
-  const result = body.length === 0 ? undefined : new JsonText(new TextDecoder().decode(checkedJson(body, 'result')));
+  if (query.dropped && body.length > 0) throw conflict('dropped', 'dropped and a result');
+  const json = body.length === 0 ? undefined : new JsonText(new TextDecoder().decode(checkedJson(body, 'result')));
+  const result = query.dropped ? new Unstorable(new ClientError('INVALID_ARGUMENT', query.dropped)) : json;
   let loss = result !== undefined && receipt.keepMs === 0 ? NO_KEEP : undefined;
   const held = await endByReceipt(await openToWrite(exchange, query, node), receipt, false, (parts) => {
     const { attempts, hold, keepMs } = parts;
