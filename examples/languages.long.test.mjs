@@ -28,18 +28,23 @@ function copyOf(t, name) {
   return join(folder, 'examples', name);
 }
 
-/** Runs the README's first block, which ends with a worker, until `isDone`, and then its second. Resolves with stdout. */
-async function play(t, name, isDone) {
+/** The blocks of commands in an example's README. */
+const blocksOf = (name) =>
+  readFileSync(join(root, 'examples', name, 'README.md'), 'utf8').match(/(?<=```sh\n).*?(?=```)/gs);
+
+/** Runs `lines`, of which the last is a worker, until `isDone`, and then `later`. Resolves with their output. */
+async function play(t, name, [lines, later = ''], isDone) {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const cwd = copyOf(t, name);
-  const readme = readFileSync(join(cwd, 'README.md'), 'utf8').replaceAll('localhost:2379', node.clientAddress);
-  const [lines, later = ''] = readme.match(/(?<=```sh\n).*?(?=```)/gs);
-  const [before, worker] = lines.split('npx kvorum');
+  const here = (text) =>
+    text
+      .replaceAll('localhost:2379', node.clientAddress)
+      .replace('npx kvorum', `"${process.execPath}" "${join(root, 'lib', 'bin.js')}"`);
+  const [, before, worker] = /^(.*\n)(.+)\n$/s.exec(here(lines));
   const options = { cwd, env: { ...process.env, KVORUM_ENDPOINTS: node.clientAddress, CGO_ENABLED: '0' } };
   let output = await mustRun('sh', ['-ec', before], options);
-  const args = [join(root, 'lib', 'bin.js'), ...worker.trim().split(' ')];
-  const child = spawn(process.execPath, args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
+  const child = spawn('sh', ['-c', `exec ${worker}`], { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
   t.after(() => child.kill('SIGKILL'));
   const closed = once(child, 'close');
   child.stdout.on('data', (chunk) => (output += chunk));
@@ -48,29 +53,36 @@ async function play(t, name, isDone) {
     () => `the jobs; output: ${output}`,
     PROCESS_WAIT,
   );
-  const laterOutput = await mustRun('sh', ['-ec', later], options);
+  const laterOutput = await mustRun('sh', ['-ec', here(later)], options);
   child.kill('SIGINT');
   assert.deepEqual(await closed, [0, null]);
   return { node, cwd, output: output + laterOutput };
 }
 
-test('python: a job keeps its 64-bit number, has a result, or fails with its exception', {
-  skip: skipWithout('python3'),
-}, async (t) => {
-  const { node, output } = await play(t, 'python', async (kv) => (await kv.queue('emails').counts()).dead === 1);
-  assert.deepEqual(output.split('\n'), [
-    'added order-9007199254740993',
-    'already there: order-9007199254740993',
-    'added order-8',
-    'added order-9',
-    'result: sent order 9 to bob@example.org in attempt 1',
-    '',
-  ]);
-  const result = await node.queue('emails').result('order-9007199254740993');
-  assert.equal(result, 'sent order 9007199254740993 to ann@example.org in attempt 1');
-  const { error } = await node.queue('emails').get('order-8');
-  assert.equal(error, 'exit code 1: ValueError: nobody is no e-mail address');
-});
+const [withModule, withResult, withScript] = blocksOf('python');
+for (const [kind, lines, start] of [
+  ['module', withModule, ''],
+  ['script', withModule.replace('python3 worker.py\n', withScript), 'exit code 1: '],
+]) {
+  test(`python, as a ${kind}: a job keeps its 64-bit number, has a result, or fails with its exception`, {
+    skip: skipWithout('python3'),
+  }, async (t) => {
+    const hasDeadLetter = async (kv) => (await kv.queue('emails').counts()).dead === 1;
+    const { node, output } = await play(t, 'python', [lines, withResult], hasDeadLetter);
+    assert.deepEqual(output.split('\n'), [
+      'queued: order-9007199254740993',
+      'queued: order-9007199254740993',
+      'queued: order-8',
+      'queued: order-9',
+      'result: sent order 9 to bob@example.org in attempt 1',
+      '',
+    ]);
+    const result = await node.queue('emails').result('order-9007199254740993');
+    assert.equal(result, 'sent order 9007199254740993 to ann@example.org in attempt 1');
+    const { error } = await node.queue('emails').get('order-8');
+    assert.equal(error, `${start}ValueError: nobody is no e-mail address`);
+  });
+}
 
 /** Follows the settings in the manual. */
 const DJANGO_SITE = `
@@ -142,10 +154,35 @@ test('python with its libraries', {
   });
 });
 
+test('go: the worker does, fails and cancels jobs, passes a dead node, and finishes its job at SIGTERM', {
+  skip: skipWithout('go', 'curl'),
+}, async (t) => {
+  const { node, cwd, output } = await play(t, 'go', blocksOf('go'), (kv) => kv.queue('invoices').result('first'));
+  assert.match(output, /\{"id":"first","done":true,"result":"order 9007199254740993: 1250 cents"\}\n$/);
+  await using silent = createServer(() => undefined);
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  const env = { KVORUM_ENDPOINTS: `127.0.0.1:${silent.address().port},${node.clientAddress}` };
+  const child = spawn(join(cwd, 'invoice-worker'), { env, stdio: 'ignore' });
+  t.after(() => child.kill('SIGKILL'));
+  const queue = node.queue('invoices');
+  await assert.rejects(queue.result(await queue.add({ order: 7 })), /needs an order and cents above 0/);
+
+  const [endless, next] = await queue.addMany([1_000, 2].map((pages) => ({ order: 8, cents: 1, pages })));
+  const untilActive = (id) => waitFor(async () => (await queue.get(id)).state === 'active', id, PROCESS_WAIT);
+  await untilActive(endless);
+  await queue.remove(endless, { force: true });
+  await untilActive(next);
+  child.kill('SIGTERM');
+  assert.deepEqual(await once(child, 'close'), [0, null]);
+  assert.equal(await queue.result(next), 'order 8: 1 cents');
+});
+
 test('go: the generated client stores the result of a job', {
   skip: skipWithout('go', 'protoc', 'curl'),
 }, async (t) => {
-  const { node, cwd, output } = await play(t, 'go', (kv) => kv.get('invoices/9007199254740993'));
+  const { node, cwd, output } = await play(t, 'go', blocksOf('go').slice(2), (kv) =>
+    kv.get('invoices/9007199254740993'),
+  );
   assert.match(output, /"added":true\}\ninvoices\/9007199254740993: 1250 cents\n$/);
   const partial = await run('sh', ['-c', `echo '{"order": 7}' | ./invoice ${node.clientAddress}`], { cwd });
   assert.deepEqual([partial.code, await node.get('invoices/7')], [1, undefined]);

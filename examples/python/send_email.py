@@ -1,4 +1,4 @@
-"""Does one job: kvorum queue work emails -- python3 send_email.py"""
+"""A script that does one job, without the module: kvorum queue work emails -- python3 send_email.py"""
 import json
 import os
 import sys
