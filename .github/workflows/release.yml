@@ -41,7 +41,7 @@ jobs:
       - run: npm test -- --no-skips scripts/executable
       - run: |
           "$EXECUTABLE" --licenses >"dist/$NAME/licenses.txt"
-          cp -r deploy "dist/$NAME/"
+          cp -r deploy examples/python/kvorum.py "dist/$NAME/"
           tar -czf "$NAME.tar.gz" --owner=0 --group=0 -C dist "$NAME"
       - uses: actions/upload-artifact@v7
         with:

@@ -13,6 +13,8 @@ export const FOR_SYSTEMD = /^production: (useradd|systemctl|journalctl|.* \/etc\
 export const FOR_DOCKER = /^kubernetes: docker build /;
 /** The names of the lines that test/off-site/age.long.test.mjs runs. */
 export const FOR_AGE = /^age: /;
+/** The names of the lines that python.long.test.mjs runs. */
+export const FOR_PYTHON = /^python: /;
 /** The names of the lines that the scenario `off-site` runs. */
 export const FOR_OFF_SITE = /^backups: (age-keygen |export KVORUM_BACKUP_|.* s3:\/\/)/;
 

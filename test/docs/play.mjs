@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { noteProgress } from '../../scripts/lib/line-reporter.mjs';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { containerProblem, NAMESPACES } from '../deploy/lib/run-check.mjs';
-import { commandLines, FOR_AGE, FOR_DOCKER, FOR_OFF_SITE, FOR_SYSTEMD } from './command-lines.mjs';
+import { commandLines, FOR_AGE, FOR_DOCKER, FOR_OFF_SITE, FOR_PYTHON, FOR_SYSTEMD } from './command-lines.mjs';
 import { PROGRAMS } from './machine.mjs';
 import { watchSteps } from './steps.mjs';
 
@@ -82,7 +82,8 @@ function linesForScenes() {
   let left = commandLines()
     .map(({ name }) => name)
     .filter(
-      (name) => ![OWN_TEST, FOR_SYSTEMD, FOR_DOCKER, FOR_AGE, FOR_OFF_SITE].some((pattern) => pattern.test(name)),
+      (name) =>
+        ![OWN_TEST, FOR_SYSTEMD, FOR_DOCKER, FOR_AGE, FOR_OFF_SITE, FOR_PYTHON].some((pattern) => pattern.test(name)),
     );
   for (const [pattern, count, reason] of NOT_HERE) {
     const found = left.filter((name) => pattern.test(name));
