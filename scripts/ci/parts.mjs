@@ -152,9 +152,10 @@ export const parts = {
     isExtra: true,
   },
   languages: {
-    about: 'the examples in Python and Go; Go code from all .proto files',
-    needs: ['curl', 'python', 'protobuf-compiler', 'go-example'],
-    tests: ['examples/languages.'],
+    about: 'the Python module and its page, also under kills; the examples in Go; Go code from all .proto files',
+    needs: [...NETWORK, 'curl', 'python', 'protobuf-compiler', 'go-example'],
+    tests: ['examples/languages.', 'test/docs/python.'],
+    scenarios: ['python'],
     isExtra: true,
   },
   dashboard: {

@@ -27,6 +27,7 @@ const { OptionsError, readOptions, USAGE } = await import('./options.mjs');
 const { runScenarios } = await import('./runner.mjs');
 const { SERVERS, storageProblem } = await import('../off-site/storage.mjs');
 const { slowLineProblem } = await import('./dull/slow-line.mjs');
+const { pythonProblem } = await import('../lib/python.mjs');
 const { MUTEX_PROGRAM } = await import('./scenarios/etcd-mutex.mjs');
 
 /** Prepares what needs the machine's own network, then continues in a separate one. */
@@ -39,6 +40,7 @@ async function outside(args) {
   removeLeftovers();
   const network = await networkProblem();
   const missing = { network, linux: process.platform === 'linux' ? undefined : 'needs Linux' };
+  missing.python = pythonProblem;
   missing.cgroups = cpuLimitProblem();
   missing['slow line'] = await slowLineProblem();
   for (const server of SERVERS) missing[server] = storageProblem(server);

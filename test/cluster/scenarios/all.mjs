@@ -17,6 +17,7 @@ import { offSite } from './off-site.mjs';
 import { overload, overloadOfApplication } from './overload.mjs';
 import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
+import { python } from './python.mjs';
 import { recover } from './recover.mjs';
 import { rollingRestart, stopAll } from './restarts.mjs';
 import { shards, shardsOffline } from './shards.mjs';
@@ -27,7 +28,7 @@ import { lastStreamId } from './stream-ids.mjs';
 import { upgradeShards } from './upgrades.mjs';
 
 /**
- * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, `LAST_RELEASE` or programs; `limitMs`,
+ * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, `python`, `LAST_RELEASE` or programs; `limitMs`,
  * a number or a function of the sizes; and `run(lab, versions, sizes)`, which fails or
  * resolves with its measurements as text. The sizes are what `readOptions` returns.
  */
@@ -55,6 +56,7 @@ export const scenarios = [
   queueCancels,
   queueResults,
   queueClear,
+  python,
   partition,
   muteLeader,
   deafLeader,
