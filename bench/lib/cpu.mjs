@@ -16,13 +16,19 @@ export function microsOfRounds(rounds, run) {
 
 /** User and system time of all threads of these processes, on Linux. */
 export function cpuMicrosOf(...pids) {
-  let ticks = 0;
-  for (const pid of pids) {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    ticks += Number(fields[11]) + Number(fields[12]);
-  }
-  return ticks * MICROS_PER_CLOCK_TICK;
+  return pids.reduce((sum, pid) => sum + microsAt(pid, 11), 0);
+}
+
+/** The same for the children of a process that have ended. */
+export function endedChildrenMicrosOf(pid) {
+  return microsAt(pid, 13);
+}
+
+/** The system time follows the user time, which is at this place after the process's name. */
+function microsAt(pid, at) {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return (Number(fields[at]) + Number(fields[at + 1])) * MICROS_PER_CLOCK_TICK;
 }
 
 /** The time on a core of a process's main thread, as Linux's scheduler counts it. NaN where it does not. */
