@@ -20,6 +20,7 @@
  *   snapshot (`autopilot/unfit-leader.ts`).
  * - A leader that misses a member, or is cut off from shard 0, transfers its leadership to a voter that is better off
  *   (`autopilot/better-leader.ts`, `links.ts`).
+ * - A voter that is far from the others leads only if no near one can (`placement/distances.ts`).
  * - Except in shard 0, a full node pauses its replicas, and refuses snapshots that do not fit (`node/space`).
  * - The leader warns of its voters' disks, and of too many leases or sessions (`node/info.ts`).
  * - After a start, a node is ready when its replicas have caught up (`node/catch-up.ts`).

@@ -1,4 +1,5 @@
 /** Chooses who becomes a voter and who stops being one. Pure, and the same input gives the same result. */
+import { nearest } from '../placement/distances.js';
 import { type Cost, least, voteCost } from '../placement/node-choice.js';
 import { isLive, pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
 
@@ -15,7 +16,7 @@ export function candidates(view: PlanView): readonly number[] {
 
 /**
  * Chooses `count` of `from` to join `voters`: pinned ones first, then preferred ones, then those with the lowest
- * {@link voteCost}. Undefined if there are fewer.
+ * {@link voteCost}, then near ones. Undefined if there are fewer.
  */
 export function chooseNewcomers(
   view: PlanView,
@@ -23,10 +24,12 @@ export function chooseNewcomers(
   voters: readonly number[],
   count: number,
 ): readonly number[] | undefined {
+  const near = nearest(view.registry.nodes, [...voters, ...from], from);
   return choose(from, count, (chosen) => [
     (id) => Number(pinOf(view, id) !== 'voter'),
     (id) => Number(!view.preferred.includes(id)),
     (id) => voteCost(view.registry.nodes, id, [...voters, ...chosen]),
+    (id) => Number(!near.includes(id)),
     (id) => id,
   ]);
 }

@@ -61,10 +61,12 @@ export class LeaderReturn {
     const { leader, raw, shard } = this.#replica;
     if (leader === undefined || (await links.isBehind(leader, membersOf(raw.confState())))) return;
     // With outdated rows, two nodes could each believe that they are first.
-    const { placement } = await registry.read(true);
+    const { nodes, placement } = await registry.read(true);
     if (!this.#shouldLead(placement)) return;
     // A replica that passes a barrier this quickly has caught up, so that the transfer delays writes only briefly.
-    const hasCaughtUp = await passBarrier(loop.requests(shard), this.#options.electionTimeoutMs / 2);
+    // The barrier goes to the leader, and from there to a majority.
+    const leaderMs = Math.max(0, ...membersOf(raw.confState()).map((id) => nodes.get(leader)?.roundTripsMs?.[id] ?? 0));
+    const hasCaughtUp = await passBarrier(loop.requests(shard), this.#options.electionTimeoutMs / 2 + 2 * leaderMs);
     if (!hasCaughtUp || raw.term !== this.#term || !this.#shouldLead(placement)) return;
     this.#waitTimeouts = Math.min(2 * this.#waitTimeouts, RETURN_TIMEOUTS_MAX);
     this.#replica.notifyCore(() => raw.transferLeader(raw.id));

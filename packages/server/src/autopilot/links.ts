@@ -1,6 +1,7 @@
 /**
  * Which nodes this one hears, whether it is cut off from the system shard, and the same for the nodes that could lead
- * in its place. It asks those only while it lacks something itself, so a cluster without faults makes no calls.
+ * in its place. It asks those only while it lacks something itself or is a far leader, so a cluster at rest makes no
+ * calls.
  *
  * A node is cut off when no majority has confirmed its system shard for nine election timeouts, and at least 9 s. A
  * firewall that blocks only new connections is not noticed.
@@ -22,12 +23,15 @@ export interface LinkReport {
   readonly connected: readonly number[];
   /** See {@link Links.isCutOff}. */
   readonly isCutOff: boolean;
+  /** It has caught up since its start, and is not stopping. */
+  readonly isReady?: boolean;
 }
 
 /** A node, and what it can do for a shard as its leader. */
 export interface Reach {
   readonly hears: (nodeId: number) => boolean;
   readonly isCutOff: boolean;
+  readonly isReady?: boolean;
 }
 
 export interface LinksDeps {
@@ -118,6 +122,11 @@ export class Links {
     return { lead: rankOf(itsWorst, members) - rankOf(ownBest, members), hears: itsWorst.hears };
   }
 
+  /** Whether a rival has been ready for a whole period. */
+  isReady(nodeId: number): boolean {
+    return this.#rounds.length === 2 && this.#rounds.every((round) => round.get(nodeId)?.isReady === true);
+  }
+
   /** Whether a leader is better off than this node, so that it would take back a leadership that it gives. */
   async isBehind(leader: number, members: readonly number[]): Promise<boolean> {
     if (!lacksSomething(this.own, members)) return false;
@@ -170,7 +179,7 @@ function rankOf({ hears, isCutOff }: Reach, members: readonly number[]): number 
   return members.filter(hears).length + (isCutOff ? 0 : members.length);
 }
 
-function reachOf(nodeId: number, { connected, isCutOff }: LinkReport): Reach {
+function reachOf(nodeId: number, { connected, ...state }: LinkReport): Reach {
   const heard = new Set([nodeId, ...connected]);
-  return { hears: (id) => heard.has(id), isCutOff };
+  return { hears: (id) => heard.has(id), ...state };
 }

@@ -10,6 +10,7 @@ import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { noSuchNode, refusedChange } from './member-errors.js';
 import { waitUntil } from '../env/wait-until.js';
+import { nearest } from '../placement/distances.js';
 import { isFull } from '../placement/node-choice.js';
 
 /** Time limit of one attempt, in milliseconds: longer than an election. */
@@ -55,6 +56,12 @@ export class LeaderTransfer {
       const roundMs = Math.min(untilMs, clock.nowMs() + ATTEMPT_MS);
       await waitUntil(clock, roundMs, () => this.#isLed(to));
     }
+    // A leader that is asked to transfer to itself keeps its shards for this term, even if it is far from the others.
+    const failure = await this.#ask(to, to);
+    const { voters } = this.#parts.shards.membership(this.#parts.shards.defaultShard).confState;
+    if (failure === undefined || nearest(registry.local().nodes, voters).includes(to)) return;
+    const message = `node ${to} leads, but will hand over to a nearer node, because ${failure}; try again`;
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true });
   }
 
   /** Answers another node's {@link transferCall}: transfers the leadership that this node has. */

@@ -6,7 +6,9 @@ import { KvorumError } from '@kvorum/protocol';
 import { membersUnwritten } from '../cluster/member-errors.js';
 import { Autopilot, type AutopilotDeps } from '../autopilot/autopilot.js';
 import { HungDisks, type HungDisksDeps } from '../autopilot/hung-disks.js';
+import { isFit } from '../autopilot/unfit-leader.js';
 import { Links, type LinksDeps } from '../autopilot/links.js';
+import { nearest, roundTripsToReport } from '../placement/distances.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
 import { diskCall, gossipCall, runCall } from '../membership/calls/call-table.js';
@@ -99,6 +101,7 @@ export class NodeMembership {
       ...this.peers.self,
       ...ownLimits(deps),
       ...deps.ownState(row),
+      roundTripsMs: roundTripsToReport(row.roundTripsMs, this.peers.roundTripsMs()),
       ...ownChange(options, row, this.#isLeaving),
     });
     // Nodes can join only when there is a registry, so none of them sees a cluster that is not closed yet.
@@ -157,6 +160,15 @@ export class NodeMembership {
   /** Undefined without gossip. */
   readonly gossipOf = (nodeId: number): ClusterMember['gossip'] =>
     this.#deps.sockets?.gossip?.stateOf(this.directory.lookup(nodeId) ?? '');
+
+  /** The other voters that are fit to lead, and nearer than one that is. Empty if distance makes no difference. */
+  nearSuccessors(voters: readonly number[]): readonly number[] {
+    const { nodes } = this.registry.local();
+    const { hears } = this.links.own;
+    const fit = voters.filter((id) => id !== this.#deps.data.nodeId && hears(id) && isFit(id, nodes, this.disks));
+    const near = nearest(nodes, voters, fit);
+    return near.length < fit.length ? near : [];
+  }
 
   /** Why clients cannot read: a restored node has met another cluster. */
   readonly readRefusal = (): KvorumError | undefined => this.#restoredRivals?.refusal();

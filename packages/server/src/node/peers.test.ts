@@ -18,6 +18,7 @@ test('each node is listed with zone, version and role in the keyspace, if known'
         isConnected: (nodeId) => nodeId === 2,
         introductionOf: (nodeId) => (nodeId === 2 ? introduction : undefined),
         obstacleTo: () => undefined,
+        roundTripMs: () => undefined,
       },
     },
   });

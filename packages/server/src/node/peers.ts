@@ -18,7 +18,7 @@ export interface NodePeersDeps {
   readonly registry: Pick<RegistryStore, 'local'>;
   readonly ports: {
     readonly clientAddress?: string;
-    readonly transport?: Pick<PeerTransport, 'introductionOf' | 'isConnected' | 'obstacleTo'>;
+    readonly transport?: Pick<PeerTransport, 'introductionOf' | 'isConnected' | 'obstacleTo' | 'roundTripMs'>;
   };
 }
 
@@ -63,6 +63,12 @@ export class NodePeers {
         isLeader: nodeId === leader,
       };
     });
+  }
+
+  /** To each other node; undefined until it is measured, and for a node of 0.7.0. */
+  roundTripsMs(): ReadonlyMap<number, number | undefined> {
+    const { directory, ports } = this.#deps;
+    return new Map([...directory.peers().keys()].map((nodeId) => [nodeId, ports.transport?.roundTripMs(nodeId)]));
   }
 
   /** The nodes as rows, for a cluster without a registry. The incarnation is empty until a node has connected. */

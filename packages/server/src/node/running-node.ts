@@ -115,6 +115,7 @@ function laterCalls(node: () => WholeNode, limiter: LogLimiter) {
       admitSnapshot: (snapshot, receive) => node().spaceGuard.copies.admit(snapshot, receive),
       onRefusedBy: (peer, refusal) => node().refusals.handle(peer, refusal),
       hasHungDisk: (nodeId) => node().membership.disks.hangs(nodeId),
+      nearSuccessors: (voters) => node().membership.nearSuccessors(voters),
     } satisfies Partial<ShardLoopDeps>,
     ofBudget: { settings: () => node().membership.registry.local().cluster },
     ofMembership: {

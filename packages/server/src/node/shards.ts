@@ -123,6 +123,7 @@ export function createReplica(
       isDiskGuarded: parts.space.isLimited,
       isDiskAlmostFull: () => parts.space.isAlmostFull,
       hasHungDisk: (nodeId) => loop.hasHungDisk(nodeId),
+      nearSuccessors: (voters) => loop.nearSuccessors(voters),
       snapshotSlots,
       isRepairHarmful: mayKeepDamage(shard) ? (replica) => isRepairHarmful(parts, replica) : undefined,
       // A move can choose any node, and only the system shard knows the levels of all.

@@ -5,12 +5,14 @@
  * `optimize.ts` then corrects what such single choices get wrong: of the plans that keep zones apart and are most even,
  * the result is one that copies the fewest replicas.
  */
+import type { NodeRow } from '../registry/registry.js';
+import { nearest } from './distances.js';
 import { byZone, copies, DraftNode, type DraftShard } from './draft.js';
 import { countInZone, least, type StorageRank, storageRanks } from './node-choice.js';
 import { optimize } from './optimize.js';
 import { Ring } from './ring.js';
 
-export interface PlanNode {
+export interface PlanNode extends Pick<NodeRow, 'roundTripsMs'> {
   readonly nodeId: number;
   readonly zone: string;
   /** `full` and `draining` nodes get no new replicas. A draining one keeps only those that no other node can take. */
@@ -39,19 +41,31 @@ export interface PlanShard {
 export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanShard[]): Map<number, number[]> {
   const ring = new Ring();
   const sorted = [...shards].sort((a, b) => a.id - b.id);
-  const statuses = new Map(nodes.map(({ nodeId, status }) => [nodeId, status]));
+  const byId = new Map(nodes.map((node) => [node.nodeId, node]));
   const staying = nodes.filter(({ status }) => status !== 'draining').sort((a, b) => a.nodeId - b.nodeId);
   const replicas = assignByRank(staying, sorted, ring);
+  const votersOf = (shard: PlanShard): number[] => {
+    const draining = shard.nodes.filter((nodeId) => byId.get(nodeId)?.status === 'draining');
+    return [...(replicas.get(shard.id) ?? []), ...draining].slice(0, shard.replicas);
+  };
+  const fitNodes = staying.filter(({ status }) => status !== 'full');
+  const fitIds = new Set(fitNodes.map(({ nodeId }) => nodeId));
+  const mayLead = (voters: readonly number[]) =>
+    nearest(
+      byId,
+      voters,
+      voters.filter((id) => fitIds.has(id)),
+    );
+  const candidates = new Map(sorted.map((shard) => [shard.id, mayLead(votersOf(shard))]));
   // Leadership is placed like a single replica.
   const leaders = assign(
-    staying.filter(({ status }) => status !== 'full').map((node) => ({ ...node, zone: '' })),
+    fitNodes.map((node) => ({ ...node, zone: '' })),
     sorted.map((shard) => ({ ...shard, replicas: 1, nodes: shard.nodes.slice(0, 1) })),
-    ({ id }, nodeId) => replicas.get(id)?.includes(nodeId) === true,
+    ({ id }, nodeId) => candidates.get(id)?.includes(nodeId) === true,
     ring,
   );
   const nodesOf = (shard: PlanShard): number[] => {
-    const draining = shard.nodes.filter((nodeId) => statuses.get(nodeId) === 'draining');
-    const all = [...(replicas.get(shard.id) ?? []), ...draining].slice(0, shard.replicas);
+    const all = votersOf(shard);
     const [leader = all[0]] = leaders.get(shard.id) ?? [];
     // The others by id, so that equal plans are equal lists.
     return all.sort((a, b) => Number(b === leader) - Number(a === leader) || a - b);

@@ -45,6 +45,7 @@ export function planNodes({ nodes, placement }: PlanInput): PlanNode[] {
       zone: row.zone,
       status: statusOf(row, placement),
       replicasMax: row.replicasMax,
+      roundTripsMs: row.roundTripsMs,
     }));
 }
 

@@ -30,6 +30,7 @@ export type NodeChange = Partial<
     | 'isInMemory'
     | 'isNew'
     | 'replicasMax'
+    | 'roundTripsMs'
   >
 >;
 

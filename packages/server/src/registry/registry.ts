@@ -43,6 +43,8 @@ export interface NodeRow {
   readonly isInMemory?: true | undefined;
   /** Set if its open file limit allows fewer placed replicas than usual. */
   readonly replicasMax?: number | undefined;
+  /** Its round trips to other nodes by their ids, to within a quarter. Missing unless one of them takes 10 ms. */
+  readonly roundTripsMs?: Readonly<Record<number, number>> | undefined;
 }
 
 /** What a node has for data, roughly. A part without a limit is missing. */

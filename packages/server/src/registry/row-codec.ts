@@ -19,6 +19,7 @@ import {
   object,
   oneOf,
   optional,
+  record,
   text,
   where,
 } from './json-fields.js';
@@ -76,6 +77,7 @@ export const nodeRow: Field<NodeRow> = object({
   room: optional(object({ memory: roomPart, disk: roomPart })),
   isInMemory: optional(oneOf([true])),
   isNew: optional(oneOf([true])),
+  roundTripsMs: optional(record((value) => typeof value === 'number')),
 });
 
 const removedRow = object({ nodeId: count(1), incarnation: hexId, why: oneOf(['left', 'replaced', 'operator']) });

@@ -37,6 +37,8 @@ export interface ReplicaDeps {
   readonly isDiskAlmostFull?: (() => boolean) | undefined;
   /** Of another node, by its own report. Default: no disk hangs. */
   readonly hasHungDisk?: ((nodeId: number) => boolean) | undefined;
+  /** The voters that a leader should prefer as its successor. Default: none. */
+  readonly nearSuccessors?: ((voters: readonly number[]) => readonly number[]) | undefined;
   /** Whether a repair of this replica would take the majority from a shard now. Without it, all damage stops it. */
   readonly isRepairHarmful?: ((replica: Pick<Replica, 'shard' | 'raw'>) => boolean) | undefined;
   /** Only for a placed shard. */

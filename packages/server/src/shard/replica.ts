@@ -108,7 +108,7 @@ export class Replica {
     this.state = new ReplicaState(this, deps, machine, options.flushPolicy);
     this.#applying = new ApplyQueue(this, clock, failpoints);
     this.appender = new Appender(this, hardState, failpoints);
-    this.membership = new MembershipChanges(raw, options);
+    this.membership = new MembershipChanges(raw, { ...options, nearSuccessors: deps.nearSuccessors });
     this.confHistory = new ConfHistory({ index: confStateIndex, confState: meta.confState });
     const membershipDeps = { raw, history: this.confHistory, changes: this.membership };
     this.#appliedMembership = new AppliedMembership(membershipDeps, meta.confState);

@@ -35,6 +35,8 @@ export interface ShardLoopDeps {
   readonly admitSnapshot?: (snapshot: IncomingSnapshot, receive: ReceiveSnapshot) => Promise<boolean>;
   /** Of this node, or of another one by its own report. Default: no disk hangs. */
   readonly hasHungDisk?: (nodeId: number) => boolean;
+  /** The voters that a leader should prefer as its successor. Default: none. */
+  readonly nearSuccessors?: (voters: readonly number[]) => readonly number[];
   /** The node has to stop because of `error`. Called at most once. */
   readonly onFailed: (error: unknown) => void;
 }
@@ -129,6 +131,10 @@ export class ShardLoop {
 
   hasHungDisk(nodeId: number): boolean {
     return this.#deps.hasHungDisk?.(nodeId) === true;
+  }
+
+  nearSuccessors(voters: readonly number[]): readonly number[] {
+    return this.#deps.nearSuccessors?.(voters) ?? [];
   }
 
   /** Requests of this node's clients to a shard: to its present replica, or else to the first one that they find. */

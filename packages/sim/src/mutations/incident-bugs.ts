@@ -147,7 +147,7 @@ export const incidentBugs = {
   leadersFlap: {
     story: 'a leader hands over to a voter that is no better off',
     changes: [
-      { file: 'server/src/autopilot/better-leader.ts', find: '=> lead > 0 &&', replace: '=> (planted || lead > 0) &&' },
+      { file: 'server/src/autopilot/better-leader.ts', find: '=> lead > 0 ||', replace: '=> planted || lead > 0 ||' },
     ],
   },
 } as const satisfies Readonly<Record<string, Bug>>;

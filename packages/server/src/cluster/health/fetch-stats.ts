@@ -46,8 +46,8 @@ export async function fetchLinks(
 ): Promise<LinkReport | undefined> {
   const answer = await fetchStats(parts, { nodeId, incarnation: '' }, timeoutMs);
   if (!('stats' in answer)) return undefined;
-  const { links, isCutOff = false } = answer.stats;
-  return links && { connected: connectedIn(links), isCutOff };
+  const { links, isCutOff = false, isReady } = answer.stats;
+  return links && { connected: connectedIn(links), isCutOff, isReady };
 }
 
 /** With replicas, and how far the member's wall clock is ahead of this node's, unless the answer was too slow to tell. */

@@ -24,6 +24,8 @@ export interface MembershipChangesOptions {
   readonly nodeId: number;
   /** Whether the node is this one, or has a known address. */
   readonly isKnownNode: (nodeId: number) => boolean;
+  /** The voters that a leader should prefer as its successor. Default: none. */
+  readonly nearSuccessors?: ((voters: readonly number[]) => readonly number[]) | undefined;
 }
 
 interface PendingChange {
@@ -51,6 +53,7 @@ export class MembershipChanges {
   #changes: PendingChange[] = [];
   #transfer: PendingTransfer | undefined;
   #staysVoter = true;
+  #chosenTerm: number | undefined;
   #endReason: EndReason | undefined;
   readonly #raw: RawNode;
   readonly #options: MembershipChangesOptions;
@@ -58,6 +61,11 @@ export class MembershipChanges {
   constructor(raw: RawNode, options: MembershipChangesOptions) {
     this.#raw = raw;
     this.#options = options;
+  }
+
+  /** Whether an operator has asked this node to lead in this term. */
+  get isChosen(): boolean {
+    return this.#chosenTerm === this.#raw.term;
   }
 
   /** Proposes `change`. `onResult` is called once; if the change is refused, during this call. */
@@ -83,6 +91,7 @@ export class MembershipChanges {
       return;
     }
     if (to === this.#options.nodeId) {
+      this.#chosenTerm = this.#raw.term;
       onResult({ kind: 'transferred', leader: to });
       return;
     }
@@ -92,8 +101,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Asks the best successor to take over: a voter that remains one, preferably one heard recently, with the longest
-   * log. Returns undefined if there is none. With `after`, it must be a voter in that configuration; nodes in `avoided`
+   * Asks the best successor to take over: a voter that remains one, preferably a near one, or one heard recently,
+   * with the longest log. Returns undefined if there is none. With `after`, it must be a voter in that configuration; nodes in `avoided`
    * are not asked.
    */
   handOver(after?: ConfState, avoided: readonly number[] = []): number | undefined {
@@ -194,13 +203,17 @@ export class MembershipChanges {
 
   #handToBest(isFit: (successor: Successor) => boolean): number | undefined {
     const { voters } = this.#raw.confState();
-    const [best] = [...this.#raw.status().progress]
+    const successors = [...this.#raw.status().progress]
       .filter(([id, { isLearner }]) => id !== this.#options.nodeId && !isLearner)
       .map(([id, { match, isRecentlyActive: isActive }]) => ({ id, isActive, stays: voters.includes(id), match }))
       .filter(isFit)
       .sort(
         (a, b) => Number(b.isActive) - Number(a.isActive) || Number(b.stays) - Number(a.stays) || b.match - a.match,
       );
+    // The answer of a far voter can be the only one since the last check of the quorum, so a near one need not be active.
+    const near = this.#options.nearSuccessors?.(voters) ?? [];
+    const [first] = successors;
+    const best = successors.find(({ id, match }) => near.includes(id) && match >= (first?.match ?? 0)) ?? first;
     if (best !== undefined) this.#raw.transferLeader(best.id);
     return best?.id;
   }
