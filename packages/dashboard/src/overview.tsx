@@ -110,6 +110,12 @@ function Health({ cluster }: Pick<Props, 'cluster'>): JSX.Element {
   );
 }
 
+function roundTrips(times: Readonly<Record<number, number>>): string {
+  return Object.entries(times)
+    .map(([nodeId, ms]) => `${milliseconds(ms)} to node ${nodeId}`)
+    .join(', ');
+}
+
 interface CardProps {
   readonly node: Node;
   readonly keyspaces: readonly KeyspaceInfo[];
@@ -131,6 +137,7 @@ function Card({ node, keyspaces, actions, possible, onChoose }: CardProps): JSX.
     ['Version', version],
     ['Uptime', history?.startedMs && node.isAlive ? duration(Date.now() - history.startedMs) : undefined],
     ['Disk sync, p99', health?.syncMs && milliseconds(health.syncMs.p99)],
+    ['Round trips', health?.roundTripsMs && roundTrips(health.roundTripsMs)],
     ['Memory', memoryBytes === undefined || !node.isAlive ? undefined : bytes(memoryBytes)],
     // Shown even when 0: a row that comes and goes would move the buttons.
     [

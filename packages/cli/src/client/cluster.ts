@@ -19,6 +19,7 @@ const clusterMember = z.object({
   isLeader: z.boolean(),
   isConnected: z.boolean(),
   gossip: z.string().optional(),
+  roundTripsMs: z.record(z.string(), z.number()).optional(),
 });
 
 const clusterView = z.object({

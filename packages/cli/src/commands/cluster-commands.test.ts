@@ -47,6 +47,23 @@ removed: node 4 (replaced), 7 (left, or was down too long)
   assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(api.cluster.view)));
 });
 
+test('members: round trips, if nodes are far apart', async (t) => {
+  const api = await startTestApi(t);
+  const members = [
+    fakeMember(1, { roundTripsMs: { 2: 0.4, 3: 150.4 } }),
+    fakeMember(2),
+    fakeMember(3, { roundTripsMs: { 1: 149.6 } }),
+  ];
+  api.cluster.view = { ...api.cluster.view, members };
+  assert.equal(
+    (await ask(api, 'members')).out.split('\n\n')[2],
+    `ROUND TRIP  TO 1    TO 2    TO 3
+from 1      -       0.4 ms  150 ms
+from 2      -       -       -
+from 3      150 ms  -       -`,
+  );
+});
+
 test('members --voters sets the number of voters, then shows the progress', async (t) => {
   const api = await startTestApi(t);
   const noted = /\n\nThe cluster adjusts the number of voters in the background, .*\n$/;

@@ -72,7 +72,7 @@ const verbs: readonly Verb[] = [
     name: 'transfer-leader',
     summary: 'make another node the leader',
     description:
-      'Transfers leadership to the node, for example before maintenance on the current leader. Clients see at most a brief pause.',
+      'Transfers leadership to the node, for example before maintenance on the current leader. Clients see at most a brief pause. A node that is far from the others keeps this leadership until the next election.',
     done: (node) => `${node} is the leader`,
     examples: ['transfer-leader 2'],
   },

@@ -20,7 +20,7 @@ export function membersCommand(terminal: Terminal): Command {
   const command = new Command('members')
     .summary('list the members of the cluster')
     .description(
-      'Lists all nodes with their roles. The cluster keeps an odd number of voters. All other nodes are learners: they serve reads and writes too, and replace voters that fail, unless they are pinned as learners.',
+      'Lists all nodes with their roles, and the round trips between them if one takes 10 ms or more. The cluster keeps an odd number of voters. All other nodes are learners: they serve reads and writes too, and replace voters that fail, unless they are pinned as learners.',
     )
     .addOption(
       new Option(
@@ -73,8 +73,20 @@ function describeMembers(cluster: SeenCluster): readonly string[] {
     `cluster ${name}: ${voterCounts}`,
     '',
     ...formatTable(header, rows),
+    ...describeRoundTrips(members),
     ...(gone.length === 0 ? [] : ['', `removed: node ${gone.join(', ')}`]),
   ];
+}
+
+/** Nodes report their round trips only if one of them takes 10 ms. */
+function describeRoundTrips(members: readonly SeenMember[]): readonly string[] {
+  if (members.every(({ roundTripsMs }) => roundTripsMs === undefined)) return [];
+  const show = (ms: number | undefined): string => (ms === undefined ? '-' : `${ms < 10 ? ms : Math.round(ms)} ms`);
+  const rows = members.map((from) => [
+    `from ${from.nodeId}`,
+    ...members.map((to) => show(from.roundTripsMs?.[to.nodeId])),
+  ]);
+  return ['', ...formatTable(['ROUND TRIP', ...members.map(({ nodeId }) => `TO ${nodeId}`)], rows)];
 }
 
 /** The registry also has `left` for nodes that the cluster removed after days without contact. */

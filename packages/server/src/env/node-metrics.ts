@@ -156,6 +156,8 @@ export interface NodeMetrics {
   readonly store: StoreMetrics;
   readonly shard: ShardMetrics;
   readonly transport: TransportMetrics;
+  /** By the id of the other node. */
+  roundTripsMs?: ReadonlyMap<number, number | undefined>;
   readonly forwarding: ForwardingMetrics;
   readonly gossip: GossipMetrics;
   readonly certificates: CertificateMetrics;

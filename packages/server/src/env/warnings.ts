@@ -51,6 +51,10 @@ export const warningTable = {
     'Two running nodes have no connection to each other.',
     '[Repair the network](operations.md#13-a-link-is-broken) between their peer ports.',
   ],
+  LINK_SLOW: [
+    'A round trip between two nodes takes more than a third of `electionTimeoutMs`.',
+    '[Raise that option](production.md#several-regions) on all nodes.',
+  ],
   NODE_TOO_OLD: ['A node is refused, because its version is too old.', '[Upgrade it](upgrading.md).'],
   NODE_GONE: [
     'Another node runs at the address of a member.',

@@ -55,6 +55,8 @@ export interface NodeHealth {
   readonly lagEntries: number | undefined;
   /** Median and p99 of the log's syncs over the last minutes, in milliseconds; undefined without a disk. */
   readonly syncMs: { readonly p50: number; readonly p99: number } | undefined;
+  /** Its round trips to the nodes that it is connected to, by their ids. Missing until one is measured. */
+  readonly roundTripsMs?: Readonly<Record<number, number>> | undefined;
   /** From 0 (best) to 7; undefined without gossip. */
   readonly gossipHealthScore: number | undefined;
   /** The problems that the node itself reports. */

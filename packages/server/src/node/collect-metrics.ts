@@ -9,7 +9,7 @@ import type { NodeParts } from './node-parts.js';
 
 export interface CollectDeps
   extends Pick<NodeParts, 'budget' | 'env' | 'loop' | 'metrics' | 'options' | 'ports' | 'security' | 'sockets'> {
-  readonly membership: Pick<NodeMembership, 'directory'>;
+  readonly membership: Pick<NodeMembership, 'directory' | 'peers'>;
   readonly backupSchedule: BackupSchedule | undefined;
   readonly audit: Audit;
   readonly queueReporter: QueueReporter;
@@ -20,6 +20,7 @@ export function collectMetrics(deps: CollectDeps): void {
   const { clientPort, transport } = ports;
   if (transport !== undefined)
     Object.assign(metrics.transport, transportMetrics(transport, membership.directory.peers().keys()));
+  metrics.roundTripsMs = membership.peers.roundTripsMs();
   Object.assign(metrics.gossip, sockets?.gossip?.metrics);
   metrics.certificates.expiriesMs = security.expiries();
   metrics.backups = backupSchedule?.metrics();

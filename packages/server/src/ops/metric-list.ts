@@ -438,6 +438,16 @@ function transportRows(): MetricRow[] {
       'Connections made with other nodes, in either direction.',
       ({ counts }) => counts.transport.connects,
     ),
+    {
+      type: 'gauge',
+      name: 'kvorum_transport_round_trip_seconds',
+      help: 'The shortest recent round trip to another node, by its id.',
+      labels: ['peer'],
+      read: ({ counts }) =>
+        [...(counts.roundTripsMs ?? [])].flatMap(([id, ms]) =>
+          ms === undefined ? [] : [[{ peer: String(id) }, ms / 1000]],
+        ),
+    },
   ];
 }
 

@@ -175,9 +175,11 @@ function healthOf(
     const nothing = { lagEntries: undefined, syncMs: undefined, gossipHealthScore: undefined, ...warningFields([]) };
     return { nodeId, isReady: false, role: 'unknown', ...nothing, error };
   }
-  const { isReady, appliedIndex, syncs, gossipHealthScore, problems = [] } = answer.stats;
+  const { isReady, appliedIndex, syncs, gossipHealthScore, links = [], problems = [] } = answer.stats;
   const role = membership === 'learner' ? 'learner' : answer.stats.role;
   const syncMs = syncs && { p50: syncs.p50, p99: syncs.p99 };
   const lagEntries = leader === undefined ? undefined : Math.max(0, leader.lastIndex - appliedIndex);
-  return { nodeId, isReady, role, lagEntries, syncMs, gossipHealthScore, ...warningFields(problems), error: undefined };
+  const times = links.flatMap(({ nodeId: to, roundTripMs: ms }) => (ms === undefined ? [] : [[to, ms] as const]));
+  const measured = { lagEntries, syncMs, ...(times.length > 0 && { roundTripsMs: Object.fromEntries(times) }) };
+  return { nodeId, isReady, role, ...measured, gossipHealthScore, ...warningFields(problems), error: undefined };
 }

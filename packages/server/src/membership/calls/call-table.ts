@@ -252,6 +252,7 @@ const link = {
   obstacle: optional(text),
   /** That node is refused for its version. */
   isTooOld: optional(boolean),
+  roundTripMs: optional(number),
 };
 
 /** A replica of `default` or of another keyspace, with the configuration that it has applied. */
