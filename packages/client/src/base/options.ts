@@ -36,7 +36,7 @@ export interface ClientOptions {
    * or the server is slow but works, because a retry would add to its load.
    */
   readonly attemptTimeoutMs?: Duration | undefined;
-  /** Reads prefer followers in this zone, then a leader in it, then other followers. */
+  /** Reads prefer followers in this zone, then a leader in it, then the nearest other nodes. */
   readonly zone?: string | undefined;
   /** How long {@link connect} waits for the first server. From 1 to 3,600,000. Default 5,000. */
   readonly connectTimeoutMs?: Duration | undefined;

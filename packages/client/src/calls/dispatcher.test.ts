@@ -44,6 +44,7 @@ test('calls of one turn share a message, a single call has its own, and writes g
 test('reads are spread over the followers, and large turns are split equally', async () => {
   const { cluster, client } = await start();
   const { clock } = cluster;
+  await cluster.warmUp(client);
   for (let at = 0; at < 4; at += 1) await clock.until(client.get('k'));
   await clock.until(Promise.all(Array.from({ length: 100 }, () => client.get('k'))));
   const reads = cluster.seen('Get', 'Batch').sort();

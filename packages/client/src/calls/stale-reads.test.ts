@@ -18,6 +18,7 @@ test("if a server's data is too old for a read, it stays in use, and another fol
   const client = createClient(addresses, {}, cluster.deps);
   await clock.advance(10);
   await clock.until(client.set('k', 'v'));
+  await cluster.warmUp(client);
   cluster.fate = ({ address, method }) =>
     address !== 'a:1' && ['Get', 'Batch', 'ListPage'].includes(method) ? stale : 'ok';
   cluster.calls.length = 0;

@@ -1,10 +1,12 @@
-/** The connections of a client, by address. All its keyspaces share them. */
+/** The connections of a client and their distances, by address. All its keyspaces share them. */
 import type { Channel, Connections } from '../base/deps.js';
 import { closedError } from '../base/errors.js';
+import { Distance } from './distance.js';
 
 export class Channels {
   readonly #connections: Connections;
   readonly #open = new Map<string, Channel>();
+  readonly #distances = new Map<string, Distance>();
   #isShared = false;
   isClosed = false;
 
@@ -29,6 +31,10 @@ export class Channels {
     return channel;
   }
 
+  distanceTo(address: string): Distance {
+    return this.#distances.getOrInsertComputed(address, () => new Distance());
+  }
+
   /** Call this when a second keyspace begins to use them. */
   share(): void {
     this.#isShared = true;
@@ -38,6 +44,7 @@ export class Channels {
   async closeOne(address: string): Promise<void> {
     const channel = this.#open.get(address);
     this.#open.delete(address);
+    this.#distances.delete(address);
     await channel?.close();
   }
 

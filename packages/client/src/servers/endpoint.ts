@@ -1,6 +1,7 @@
 /** One server address, as one keyspace sees it: its health and its statistics. */
 import type { Channel } from '../base/deps.js';
 import type { Channels } from './channels.js';
+import type { Distance } from './distance.js';
 
 /** Kinds of calls. Each kind has a different source of latency, so kinds are never batched together. */
 export const Lane = {
@@ -92,6 +93,7 @@ const AVOID_MS_MAX = 5_000;
 export class Endpoint {
   readonly address: string;
   readonly isSeed: boolean;
+  readonly distance: Distance;
   /** Undefined if this address is not on the list of servers. */
   info: ServerInfo | undefined = undefined;
   /** Whether the last server list from this address was for our cluster. Undefined until it has sent one. */
@@ -120,6 +122,7 @@ export class Endpoint {
     this.#channels = channels;
     this.address = address;
     this.isSeed = isSeed;
+    this.distance = channels.distanceTo(address);
   }
 
   get channel(): Channel {

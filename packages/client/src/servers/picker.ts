@@ -25,6 +25,7 @@ export interface PickRequest {
 }
 
 /** Ranks; lower is better. Ranks 0 to 6 depend on the request. */
+const FORWARDING = 4;
 const ANSWERED_BEFORE = 10;
 const UNWELL = 20;
 const NEVER_ANSWERED = 30;
@@ -62,6 +63,18 @@ export function pickServer<C extends Candidate>(
   hasRoom: (candidate: C) => boolean,
 ): C | undefined {
   return pickBy(rankOf, candidates, request, hasRoom);
+}
+
+/** Whether the server has a replica and is not avoided. It may never have answered. */
+export function mayServe(candidate: Candidate, request: PickRequest): boolean {
+  return preferenceOf(candidate, request) < FORWARDING;
+}
+
+/** Whether a call can go to this server at once, while the `preferred` one is being probed. */
+export function isGoodEnough(candidate: Candidate, preferred: Candidate, request: PickRequest): boolean {
+  if (!prefersFollowers(request.lane) || (request.zone !== undefined && preferred.info?.zone === request.zone))
+    return false;
+  return rankOf(candidate, request) < ANSWERED_BEFORE && candidate.info?.isConnected !== false;
 }
 
 function pickBy<C extends Candidate>(
@@ -108,7 +121,7 @@ function preferenceOf(candidate: Candidate, { lane, zone, nowMs, shard }: PickRe
   if (info === undefined) return 6;
   const isLeader = shard === undefined ? info.isLeader : shard.leader === candidate;
   const isForwarding = shard === undefined ? candidate.isForwarding : !isLeader && !isAmong(shard.replicas, candidate);
-  if (isForwarding === true) return info.isConnected ? 4 : 5;
+  if (isForwarding === true) return info.isConnected ? FORWARDING : 5;
   if (!prefersFollowers(lane)) return isLeader ? 0 : info.isConnected ? 1 : 5;
   if (!info.isConnected) return 5;
   if (isLeader) return info.zone === zone ? 1 : 3;

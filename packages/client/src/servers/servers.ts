@@ -3,10 +3,11 @@ import type { KvorumError } from '@kvorum/protocol';
 import type { ClientDeps } from '../base/deps.js';
 import { ClientError, type ClientErrorDetails } from '../base/errors.js';
 import { Channels } from './channels.js';
-import { Endpoint, type LaneIndex, noCounts, type ServerInfo, type ServerStats } from './endpoint.js';
+import { Endpoint, Lane, type LaneIndex, noCounts, type ServerInfo, type ServerStats } from './endpoint.js';
 import { endsHistory, type Failure, isOfServer, isTooStale } from './failure.js';
 import { type History, historyChanged, keyspaceReplaced } from './history.js';
-import { equalsOf, type PickRequest, pickServer, preferServer } from './picker.js';
+import { nearServers } from './near-servers.js';
+import { equalsOf, isGoodEnough, mayServe, type PickRequest, pickServer, preferServer } from './picker.js';
 import { emptyServerList, hasLeader, isOtherCluster, newerList, type ServerList, withLeader } from './server-list.js';
 import { type Shard, ShardMap } from './shard-map.js';
 
@@ -35,6 +36,8 @@ export interface ServerAnswer {
   readonly endpoint: Endpoint;
   readonly list: ServerList;
 }
+
+type HasRoom = (endpoint: Endpoint) => boolean;
 
 export class Servers {
   readonly keyspace: string;
@@ -162,24 +165,34 @@ export class Servers {
     return this.pickFor(undefined, lane, ({ inFlight }) => inFlight[lane] < inFlightMax);
   }
 
-  /** The same for the calls of a shard, or without one for those of the whole keyspace. */
-  pickFor(shard: Shard | undefined, lane: LaneIndex, hasRoom: (endpoint: Endpoint) => boolean): Endpoint | undefined {
+  /**
+   * The same for the calls of a shard, or without one for those of the whole keyspace. A read waits for a probe only if
+   * that server is in the client's zone, because it may be far away. A stream always waits, because it stays.
+   */
+  pickFor(shard: Shard | undefined, lane: LaneIndex, hasRoom: HasRoom, isStream = false): Endpoint | undefined {
     this.#turns[lane] += 1;
     const request = this.#request(lane, shard);
-    // So the usual cost does not grow with the cluster.
-    const endpoints = shard?.hasGoodReplica(request.nowMs) === true ? shard.replicas : this.#endpoints;
+    const endpoints = this.#candidates(request);
     const preferred = preferServer(endpoints, request, hasRoom);
     if (preferred === undefined || preferred.isAnswering === true) return preferred;
     const endpoint = pickServer(endpoints, request, hasRoom);
     if (endpoint === preferred || !this.#isAwaited(preferred)) return endpoint;
+    if (!isStream && endpoint !== undefined && isGoodEnough(endpoint, preferred, request)) return endpoint;
     this.#turns[lane] -= 1;
     return undefined;
+  }
+
+  /** Whether a watch should leave this server for a nearer one. */
+  isFar(endpoint: Endpoint, shard: Shard | undefined): boolean {
+    const request = this.#request(Lane.localRead, shard);
+    const isLeftOut = !this.#candidates(request).includes(endpoint);
+    return isLeftOut && mayServe(endpoint, request) && endpoint.distance.leastMs !== undefined;
   }
 
   /** For streams, which have no limit per server. */
   async choose(lane: LaneIndex, shard?: Shard): Promise<Endpoint> {
     for (;;) {
-      const endpoint = this.pickFor(shard, lane, () => true);
+      const endpoint = this.pickFor(shard, lane, () => true, true);
       if (endpoint !== undefined) return endpoint;
       if (this.#endpoints.length === 0) throw new Error('a client needs at least one server');
       await new Promise<void>((resolve) => this.#sleepers.push(resolve));
@@ -188,7 +201,8 @@ export class Servers {
 
   /** How many servers share the calls of this lane. */
   equals(lane: LaneIndex): number {
-    return equalsOf(this.#endpoints, this.#request(lane));
+    const request = this.#request(lane);
+    return equalsOf(this.#candidates(request), request);
   }
 
   /** Records a failed call, and avoids the server if it was the reason. */
@@ -290,6 +304,14 @@ export class Servers {
     this.#notFound = notFound;
     this.#onlyOthersSinceMs = undefined;
     for (const endpoint of this.#endpoints) endpoint.isOfOurCluster = undefined;
+  }
+
+  /** The servers to choose from. For a read, it also starts the measurements that are due. */
+  #candidates(request: PickRequest): readonly Endpoint[] {
+    // So the usual cost does not grow with the cluster.
+    const all = request.shard?.hasGoodReplica(request.nowMs) === true ? request.shard.replicas : this.#endpoints;
+    if (this.#list.servers.length < 2 || this.isClosed) return all;
+    return nearServers(all, request, this.#deps.clock, (unmet) => this.#isAwaited(unmet));
   }
 
   /** Probes a server. Returns true while calls should wait for the result. */

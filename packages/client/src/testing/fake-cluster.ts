@@ -58,6 +58,8 @@ export class FakeCluster implements Connections {
   roleOf: (address: string) => number = () => ServerRole.FOLLOWER;
   /** Of an answer. */
   latencyMs = 1;
+  /** The same for each server, asked once for each call. */
+  latencyOf: (address: string) => number = () => this.latencyMs;
   /** How each call ends. */
   fate: (call: FakeCall) => Fate = () => 'ok';
   /** The time limits of silent calls, by address. */
@@ -71,6 +73,12 @@ export class FakeCluster implements Connections {
   /** For a client whose random numbers are always 0.5. */
   get deps(): ClientDeps {
     return { clock: this.clock, random: { next: () => 0.5 }, connections: this };
+  }
+
+  /** Reads until the client has met and measured the followers, and forgets the calls so far. */
+  async warmUp(client: { get(key: string): Promise<unknown> }): Promise<void> {
+    for (let read = 0; read < 2 * this.addresses.length; read += 1) await this.clock.until(client.get('k'));
+    this.calls.length = 0;
   }
 
   /** Calls of these methods as `address method`. */
@@ -113,8 +121,9 @@ export class FakeCluster implements Connections {
     const planned = this.fate(call);
     const isRefused = planned === 'ok' && historyId !== 0 && historyId !== this.historyOf(address);
     const fate = isRefused ? new KvorumError('HISTORY_CHANGED', 'another history') : planned;
+    const latencyMs = this.latencyOf(address);
     return new Promise((resolve, reject) => {
-      const end = (error: Error): unknown => this.clock.schedule(this.latencyMs, () => reject(error));
+      const end = (error: Error): unknown => this.clock.schedule(latencyMs, () => reject(error));
       if (fate === 'silent') {
         const late = (): void => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown'));
         this.#silent.getOrInsert(address, []).push(this.clock.schedule(timeoutMs ?? 0, late));
@@ -124,7 +133,7 @@ export class FakeCluster implements Connections {
         this.clock.schedule(LATE_MS, () => this.#execute(call));
         end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       } else {
-        this.clock.schedule(this.latencyMs, () => {
+        this.clock.schedule(latencyMs, () => {
           const answer = fate instanceof KvorumError ? fate : this.#execute(call);
           if (fate === 'answerLost') reject(new Failed(UNAVAILABLE, 'lost', 'unknown'));
           else if (answer instanceof KvorumError) reject(answered(answer));

@@ -40,6 +40,8 @@ export interface WatchServer {
   failed(cause: unknown): ClientError;
   /** Call when the server was silent for too long, or ended the stream without an error. */
   fellSilent(): void;
+  /** Whether the watch should move to a nearer server. */
+  isFar?(): boolean;
 }
 
 /**
@@ -197,7 +199,10 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
           else if (output.kind === 'open') await this.#open(output.fromRevision, output.cursor, seenRevision(state));
           else this.#perform(output);
         }
-        const news = await this.#news(state, failures, wasOpening);
+        const isMoving = state.name === 'following' && state.at.held.length === 0 && this.#server?.isFar?.() === true;
+        // A move is the end of a stream for which the server is not blamed.
+        if (isMoving) this.#leave();
+        const news: WatchNews = isMoving ? { kind: 'finished' } : await this.#news(state, failures, wasOpening);
         if (this.#isClosed) return undefined;
         if (news.kind === 'response') this.#server?.succeeded(news.historyId ?? 0);
         else if (news.kind === 'silent' || news.kind === 'finished') this.#server?.fellSilent();

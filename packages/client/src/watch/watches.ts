@@ -16,6 +16,7 @@ import { Lane } from '../servers/endpoint.js';
 import { failureOf, withServer } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { KeyChoice } from '../servers/shard-map.js';
+import { WATCH_DISTANCE_CHECK_MS } from './limits.js';
 import { ResumePace } from './resume-pace.js';
 import { type Contact, Watch, type WatchServer } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
@@ -89,6 +90,7 @@ export class Watches {
     const shard = servers.shards?.ofKeys(keys);
     const endpoint = await servers.choose(Lane.localRead, shard);
     const { address } = endpoint;
+    let checkedMs = this.#deps.clock.nowMs();
     return {
       channel: endpoint.channel,
       historyId: servers.history.id,
@@ -103,6 +105,12 @@ export class Watches {
         const { code, message, details } = failure.error;
         const { compactRevision, field } = details;
         return new ClientError(code, message, { compactRevision, field, server: address }, failure.error);
+      },
+      isFar: () => {
+        const nowMs = this.#deps.clock.nowMs();
+        if (nowMs - checkedMs < WATCH_DISTANCE_CHECK_MS) return false;
+        checkedMs = nowMs;
+        return servers.isFar(endpoint, servers.shards?.ofKeys(keys));
       },
       fellSilent: () => {
         const error = new KvorumError('UNAVAILABLE', `${address} stopped sending changes`);

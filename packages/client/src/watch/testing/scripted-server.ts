@@ -48,6 +48,8 @@ export class ScriptedServers {
   readonly scripts: StreamScript[] = [];
   /** Called before each message. */
   onMessage: () => void = () => undefined;
+  /** Whether the watch should leave its server. */
+  isFar: () => boolean = () => false;
   openStreams = 0;
   messagesRead = 0;
   succeeded = 0;
@@ -82,6 +84,7 @@ export class ScriptedServers {
       if (!(cause instanceof KvorumError)) return new ClientError('INTERNAL', String(cause));
       return new ClientError(cause.code, cause.message, { compactRevision: cause.details.compactRevision });
     },
+    isFar: () => this.isFar(),
     fellSilent: () => {
       this.silent += 1;
     },
