@@ -104,6 +104,13 @@ export const parts = {
     isInMemory: true,
     isExtra: true,
   },
+  'far-apart': {
+    about: 'a far node, full lines, and an upgrade over such lines',
+    needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'],
+    scenarios: ['far-node', 'full-lines', 'far-upgrade'],
+    isInMemory: true,
+    isExtra: true,
+  },
   recovery: {
     about: 'the scenarios that recover a cluster without a majority',
     needs: NETWORK,

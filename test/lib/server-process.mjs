@@ -55,8 +55,8 @@ export class ServerProcess {
     return this.until(() => assert.match(this.#output, pattern));
   }
 
-  async kill() {
-    this.#child.kill('SIGKILL');
+  async kill(signal = 'SIGKILL') {
+    this.#child.kill(signal);
     await this.#closed;
   }
 }

@@ -103,6 +103,8 @@ class Namespace {
     this.link = link;
     this.#holder = holder;
     this.#exited = once(holder, 'exit');
+    /** As `ip link set … netns` takes it. */
+    this.namespace = String(holder.pid);
     this.prefix = ['nsenter', `--net=/proc/${holder.pid}/ns/net`, '--'];
   }
 

@@ -117,12 +117,12 @@ export class Programs {
   /** `clients`: by the name of the program. `pauseMs` is between two rounds, and `ttl` that of leases and locks. */
   static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s' } = {}) {
     const programs = new Programs(problems, pauseMs, ttl);
-    await programs.add(clients, Object.keys(ACTIVITIES));
+    await programs.add(clients);
     return programs;
   }
 
   /** Starts further programs, with the activities of these names. */
-  async add(clients, activities) {
+  async add(clients, activities = Object.keys(ACTIVITIES)) {
     const shared = {};
     for (const [name, client] of Object.entries(clients)) {
       for (const activity of activities) {

@@ -4,6 +4,7 @@ import { dns } from './dns.mjs';
 import { dull } from './dull.mjs';
 import { etcdMutex } from './etcd-mutex.mjs';
 import { failedNodes } from './failed-node.mjs';
+import { farNode, farUpgrade, fullLines } from './far-apart.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { queueClear, queueKills, queueResults } from './large-queue.mjs';
@@ -41,6 +42,9 @@ export const scenarios = [
   move,
   dns,
   dull,
+  farNode,
+  fullLines,
+  farUpgrade,
   stopAll,
   recover,
   keyspaces,
