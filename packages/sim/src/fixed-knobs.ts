@@ -39,6 +39,7 @@ export function readKnobs(option: string, text: string | undefined): FixedKnobs 
   const optional: FixedKnobs = {
     ...{ fillings: 1, shortage: 'keys', incidents: 1, incident: 'clones' },
     ...{ troubles: 1, trouble: 'dead node', load: 'light', burstCallers: 1, gateOperations: 1, orderPrograms: 1 },
+    ...{ distanceEvents: 1, farMs: 1 },
   };
   const examples: ReadonlyMap<string, unknown> = new Map(Object.entries(drawKnobs(1, optional)));
   const entries = Object.entries(readObject(option, text)).map(([name, value]): [string, unknown] => {

@@ -55,6 +55,8 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   troubles: whole(0, 100),
   burstCallers: whole(0, 32),
   orderPrograms: whole(0, 32),
+  distanceEvents: whole(0, 100),
+  farMs: any(0, 10_000),
   gateOperations: whole(1, 10_000),
   queueWorkers: whole(0, 32),
   claimingPrograms: whole(0, 32),

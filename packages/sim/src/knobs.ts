@@ -10,6 +10,7 @@ import type { BurstKnobs } from './bursts/burst-knobs.js';
 import { dealFailpoints, needsSegments, needsSnapshots } from './faults/failpoint-deal.js';
 import { dealSureFaults, type SureFault } from './faults/required-faults.js';
 import type { IncidentName } from './incidents/incident-knobs.js';
+import type { DistanceKnobs } from './distances/distance-knobs.js';
 import type { OrderKnobs } from './key-order/order-knobs.js';
 import {
   drawFounding,
@@ -112,7 +113,7 @@ export function isAlwaysPossible(kind: FaultKind): boolean {
   return alwaysPossible.has(kind);
 }
 
-export interface Knobs extends FoundingKnobs, BurstKnobs, OrderKnobs {
+export interface Knobs extends FoundingKnobs, BurstKnobs, OrderKnobs, DistanceKnobs {
   readonly nodes: number;
   /** Length of the phase with faults. */
   readonly faultsMs: number;

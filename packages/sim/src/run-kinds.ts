@@ -1,6 +1,8 @@
 /** The kinds of simulated run: which knobs select each, which seeds make it, and the class that runs it. */
 import { burstKnobs } from './bursts/burst-knobs.js';
 import { BurstRun } from './bursts/burst-run.js';
+import { distanceKnobs } from './distances/distance-knobs.js';
+import { DistanceRun } from './distances/distance-run.js';
 import { incidentKnobs } from './incidents/incident-knobs.js';
 import { orderKnobs } from './key-order/order-knobs.js';
 import { OrderRun } from './key-order/order-run.js';
@@ -37,6 +39,7 @@ export const runKinds = [
   { name: 'queue', knobs: queueKnobs, seeds: { oneIn: 5, remainder: 0 }, Run: QueueRun },
   { name: 'bursts', knobs: burstKnobs, seeds: { oneIn: 5, remainder: 2 }, Run: BurstRun },
   { name: 'order', knobs: orderKnobs, seeds: { oneIn: 4, remainder: 1 }, Run: OrderRun },
+  { name: 'distances', knobs: distanceKnobs, seeds: { oneIn: 5, remainder: 2 }, Run: DistanceRun },
   // The seed's remainders by 2 and 5 choose the incident of the last split, so one in five would always get the same.
   { name: 'splits', knobs: splitKnobs, seeds: { oneIn: 3, remainder: 2 }, Run: SplitRun },
   { name: 'operator', knobs: operatorKnobs, seeds: { oneIn: 5, remainder: 3 }, Run: OperatorRun },

@@ -63,6 +63,8 @@ export class SimCluster {
     this.network = new MemoryNetwork(this.timing);
     this.#machineDeps = { seed, knobs, queue, network: this.network, addresses: this.addresses };
     this.machines = Array.from({ length: knobs.nodes }, () => this.addMachine(events));
+    if (knobs.farMs)
+      for (const { name } of this.machines.slice(0, (knobs.nodes - 1) / 2)) this.timing.farHosts.add(name);
   }
 
   /** One more machine on the network. It is not among `machines`, so no client or checker chooses it. */

@@ -226,7 +226,7 @@ export class Peer {
     const passedMs = atMs - this.#mark.atMs;
     if (this.roundTrips.isFull && passedMs < SAMPLE_MS - this.#options.keepAliveMs / 2) return;
     const bytes = this.counters.sentBytes + this.counters.receivedBytes;
-    const isQuiet = link.queuedBytes === 0 && bytes - this.#mark.bytes < passedMs * QUIET_BYTES_PER_MS_MAX;
+    const isQuiet = bytes - this.#mark.bytes < passedMs * QUIET_BYTES_PER_MS_MAX;
     this.#mark = { atMs, bytes, isQuiet, isOpen: true };
     link.write(MARK);
   }

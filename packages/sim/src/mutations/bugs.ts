@@ -7,6 +7,7 @@
 import type { Bug } from './bug.js';
 import { burstBugs } from './burst-bugs.js';
 import { claimBugs } from './claim-bugs.js';
+import { distanceBugs } from './distance-bugs.js';
 import { historyBugs } from './history-bugs.js';
 import { incidentBugs } from './incident-bugs.js';
 import { indexBugs } from './index-bugs.js';
@@ -421,4 +422,5 @@ export const bugs = {
   ...incidentBugs,
   ...burstBugs,
   ...orderBugs,
+  ...distanceBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

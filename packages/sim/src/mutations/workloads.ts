@@ -3,6 +3,7 @@ import { burstKnobs } from '../bursts/burst-knobs.js';
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
 import { type IncidentName, LONG_LOG_BYTES } from '../incidents/incident-knobs.js';
+import { distanceKnobs } from '../distances/distance-knobs.js';
 import { orderKnobs } from '../key-order/order-knobs.js';
 import { operatorKnobs } from '../operator/operator-knobs.js';
 import { queueKnobs } from '../queues/queue-knobs.js';
@@ -10,6 +11,7 @@ import { restoreKnobs } from '../restores/restore-knobs.js';
 import { splitKnobs } from '../splits/split-knobs.js';
 import { claimBugs } from './claim-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
+import { distanceBugs } from './distance-bugs.js';
 import { orderBugs } from './order-bugs.js';
 import type { Mutation } from './plant.js';
 import { splitBugs } from './split-bugs.js';
@@ -266,6 +268,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 
 /** Empty for most bugs: the seed chooses everything. */
 export function knobsFor(mutation: Mutation): FixedKnobs {
+  if (mutation in distanceBugs) return { ...distanceKnobs, nodes: 3, farMs: 150 };
   if (mutation in orderBugs) return { ...orderKnobs, ...workloads[mutation] };
   if (mutation in splitBugs) return { ...splitKnobs, recipePrograms: 0, ...workloads[mutation] };
   return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : mutation in claimBugs ? queueKnobs : {});

@@ -13,6 +13,8 @@ export type InputOf = (host: string) => ((run: () => void) => void) | undefined;
 export interface NetworkWeather {
   readonly latencyMs: number;
   readonly jitterMs: number;
+  /** Added to each round trip between a far host and another one. */
+  readonly farMs?: number;
   readonly splitProbability: number;
   readonly datagramLoss: number;
   readonly datagramDoubling: number;
@@ -25,6 +27,8 @@ const SPIKE_PROBABILITY = 0.005;
 export class SimTiming implements NetworkTiming {
   /** Extra latency by `from to`. */
   readonly slow = new Map<string, number>();
+  /** Hosts in a second region. Unlike a slow link, that is no fault, and does not heal. */
+  readonly farHosts = new Set<string>();
   splits = 0;
   spikes = 0;
   readonly #queue: EventQueue;
@@ -47,6 +51,7 @@ export class SimTiming implements NetworkTiming {
       ms *= SPIKE_FACTOR;
     }
     ms += this.slow.get(`${from} ${to}`) ?? 0;
+    if (this.farHosts.has(from) !== this.farHosts.has(to)) ms += (this.#weather.farMs ?? 0) / 2;
     this.#queue.after(ms, () => {
       const input = this.#inputOf(to);
       // Without a process, the operating system answers: it refuses or resets the connection.
