@@ -54,6 +54,25 @@ print(attempt(lambda: kvorum.Client(timeout=0.5).add("q", 2)))`);
     assert.equal((await node.queue('q').counts()).waiting, 1);
   });
 
+  test('a token file can be rotated or rewritten, and the variable with a token comes first', async (t) => {
+    const { python } = await startRig(t);
+    const echo = createServer((request, response) => response.end(request.headers.authorization));
+    t.after(() => echo.close());
+    await once(echo.listen(0, '127.0.0.1'), 'listening');
+    const program = python(`
+import pathlib, tempfile
+kv = kvorum.Client("${echo.address().port}", timeout=1)
+with tempfile.TemporaryDirectory() as folder:
+    os.environ["KVORUM_AUTH_TOKEN_FILE"] = path = folder + "/token"
+    for text in "old\\n", "", "new", "two\\nlines":
+        pathlib.Path(path).write_text(text)
+        print(kv.call("GET", "/kv/a").decode())
+    os.environ["KVORUM_AUTH_TOKEN"] = "variable"
+    print(kv.call("GET", "/kv/a").decode())`);
+    const headers = ['old', 'old', 'new', 'twolines', 'variable'].map((token) => `Bearer ${token}`);
+    assert.deepEqual(await program.rest(), headers);
+  });
+
   for (const [call, printed] of [
     ['kv.add("q", 1)', 'UNAVAILABLE True'],
     ['kv.add("q", 1, id="a")', 'a'],
@@ -95,6 +114,15 @@ with kv.lock("two", limit=2), kv.lock("two", limit=2):
     program.enter();
     assert.deepEqual(await program.rest(), ['False True', 'False', 'CONDITION_FAILED False']);
     assert.equal(await node.count({ prefix: 'app/locks/' }), 0);
+  });
+
+  test('a forked process that exits leaves the lock with its parent', async (t) => {
+    const { python } = await startRig(t);
+    const program = python(`
+with kv.lock("l") as lock:
+    os.waitpid(os.fork() or sys.exit(), 0)
+    print(kv.txn({"if": [lock.guard]})["succeeded"])`);
+    assert.deepEqual(await program.rest(), ['True']);
   });
 
   test('a lock is kept past a silent node, and reported as lost before Node.js gets it', async (t) => {

@@ -55,6 +55,46 @@ kvorum.Client(prefix="app/").work("a/b ?", run, attempts=2, backoff=0, keep=60, 
     assert.deepEqual(await worker.stop(), []);
   });
 
+  test('a cancelled task and a time limit in a task group fail the job, and not the worker', async (t) => {
+    const { node, python } = await startRig(t);
+    const worker = python(`
+import asyncio
+async def hang(): time.sleep(1000)
+async def run(job):
+    async with asyncio.TaskGroup() as group:
+        task = group.create_task(hang())
+        if job.value == "cancel": task.cancel()
+    await task
+kv.work("q", run, attempts=1, time_limit=1)`);
+    const queue = node.queue('q');
+    for (const [id, stack] of [
+      ['cancel', /CancelledError/],
+      ['hang', /TimeLimit: the job has run for 1 s/],
+    ]) {
+      await untilState(queue, await queue.add(id, { id }), 'dead');
+      assert.match((await queue.get(id)).stack, stack);
+    }
+    assert.deepEqual(await worker.stop(), []);
+  });
+
+  test('a job can terminate a process that it has forked', async (t) => {
+    const { node, python } = await startRig(t);
+    const worker = python(`
+import multiprocessing
+forks = multiprocessing.get_context("fork")
+def run(job):
+    began = forks.Event()
+    (child := forks.Process(target=lambda: began.set() or [time.sleep(0.1) for _ in range(100)])).start()
+    began.wait()
+    child.terminate()
+    child.join()
+    return child.exitcode
+kv.work("q", run, keep=60)`);
+    const queue = node.queue('q');
+    assert.equal(await queue.result(await queue.add(1)), -15);
+    assert.deepEqual(await worker.stop(), []);
+  });
+
   test('a result that cannot be stored is dropped, and its job runs once', async (t) => {
     const { node, python } = await startRig(t);
     const worker = python(`

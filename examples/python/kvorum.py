@@ -72,7 +72,7 @@ class Client:
         if self._tls and (cert := _env("CERT")):
             self._tls.load_cert_chain(cert, _env("KEY"))
         self._root = "/ks/" + _part(keyspace or _env("KEYSPACE") or "default")
-        self._prefix, self._timeout, self._current = prefix, timeout, 0
+        self._prefix, self._timeout, self._current, self._token = prefix, timeout, 0, ""
         self._idle: dict[tuple[int, int], list[HTTPConnection]] = {}  # By process and node: a fork shares none.
 
     def add(self, queue: str, value: object, *, id: str | None = None, **options: float | str | None) -> str:
@@ -95,10 +95,12 @@ class Client:
     def work(self, queue: str, run: Callable[[Job], object], *, timeout: float = 30, time_limit: float = 0,
              keep: float | None = None, **options: float | str) -> None:
         """Runs one job at a time in the main thread, until SIGTERM or Ctrl-C. A second signal ends the process."""
-        stopping, path = list[int](), f"/queues/{_part(queue)}/"
+        stopping, path, pid = list[int](), f"/queues/{_part(queue)}/", os.getpid()
         def stop(number: int, _: object) -> None:
             stopping.append(number)  # An Event has a lock, which a signal handler must not take.
             signal.signal(number, signal.SIG_DFL)
+            if os.getpid() != pid:  # A process that a job has forked inherits this handler, and must not survive it.
+                signal.raise_signal(number)
         def send(route: str, query: dict[str, Any], body: bytes = b"", **limits: float) -> Any:
             while True:
                 try:
@@ -111,7 +113,7 @@ class Client:
                 if stopping:
                     return None
         # A hang-up could lose a job that is on its way. So a take is short, tries one node, and a stop waits for it.
-        take = {"wait": 2, "timeout": timeout, "keep": keep, "worker": f"{socket.gethostname()}:{os.getpid()}"}
+        take = {"wait": 2, "timeout": timeout, "keep": keep, "worker": f"{socket.gethostname()}:{pid}"}
         handlers = {number: signal.signal(number, stop) for number in (signal.SIGINT, signal.SIGTERM)}
         try:
             while not stopping:
@@ -141,7 +143,9 @@ class Client:
                 result = asyncio.run(result) if isinstance(result := run(job), Coroutine) else result
         except Postpone as postponed:
             return "postpone", {"delay": postponed.delay}, b""
-        except (Exception, TimeLimit) as error:
+        except SystemExit, KeyboardInterrupt:
+            raise
+        except BaseException as error:  # These include asyncio's CancelledError, and a group with a TimeLimit.
             job.cancelled.set()
             log.exception("attempt %d of the job %s has failed", job.attempt, job.id)
             text = f"{type(error).__name__}: {' '.join(str(error).split())[:1000]}\n{traceback.format_exc()[-8000:]}"
@@ -157,7 +161,7 @@ class Client:
     @contextmanager
     def lock(self, name: str, *, ttl: float = 10, wait: float = 3600, limit: int = 1) -> Generator[Lock]:
         """Holds a lock, or with `limit` a semaphore. Raises CONDITION_FAILED if it is not free within `wait`."""
-        held = self._recipe(f"/locks/{_part(name)}", {"ttl": ttl, "wait": wait, "limit": limit})
+        held, pid = self._recipe(f"/locks/{_part(name)}", {"ttl": ttl, "wait": wait, "limit": limit}), os.getpid()
         lock, lease, ttl = Lock(held["token"], held["guard"]), f"/leases/{held['lease']}", held["ttlMs"] / 1000
         def renew(**limits: Any) -> None:
             self.call("POST", lease + "/keep-alive", safe=True, **limits)
@@ -167,7 +171,8 @@ class Client:
                 yield lock
         finally:
             with suppress(Error):  # A lease that is not revoked ends after its ttl.
-                self.call("DELETE", lease, safe=True, patience=min(3, ttl / 6), budget=min(ttl, self._timeout))
+                if os.getpid() == pid:  # A forked process that exits must not release the lock of its parent.
+                    self.call("DELETE", lease, safe=True, patience=min(3, ttl / 6), budget=min(ttl, self._timeout))
 
     def rate_limit(self, name: str, *, limit: int, per: float, cost: int = 1) -> RateLimit:
         """The answer is true if the call may pass. After a lost answer it is sent again, and may count twice."""
@@ -194,10 +199,11 @@ class Client:
                     log.warning("%s%s keeps its last value: %s", prefix, name, error)
             values.update(fresh)
         def follow() -> None:
+            watch = f"{self._root}/kv/?watch&prefix={_part(prefix)}"
             while True:
                 try:  # A watch sends its first event at once, and then one at least every 10 s.
                     with closing(self._connect(at := self._current, 15)) as connection:
-                        connection.request("GET", f"{self._root}/kv/?watch&prefix={_part(prefix)}", None, _headers())
+                        connection.request("GET", watch, None, self._headers())
                         if (lines := connection.getresponse()).status != 200:
                             raise HTTPException(lines.read().decode())
                         for count, event in enumerate(line[5:] for line in lines if line.startswith(b"data:")):
@@ -225,7 +231,7 @@ class Client:
         waited, unsure, safe = time.monotonic() + query.get("wait", 0), False, safe or method == "GET"
         end = 0 if budget == 0 else waited + (budget or self._timeout)
         while True:
-            at, connection, headers = self._current, None, _headers()
+            at, connection, headers = self._current, None, self._headers()
             idle = self._idle.setdefault((os.getpid(), at), [])
             options = _query({**query, "wait": _left(waited)} if "wait" in query else query)
             try:
@@ -253,6 +259,12 @@ class Client:
             if not is_passing or (unsure and not safe) or not _left(end):
                 raise error
             time.sleep(min(0.2, patience / 5))
+
+    def _headers(self) -> dict[str, str]:
+        """Each call reads a token file again. One that is being rewritten is empty, and the last token then counts."""
+        text = _env("AUTH_TOKEN") or (Path(path).read_text() if (path := _env("AUTH_TOKEN_FILE")) else "")
+        self._token = "".join(text.split()) or self._token  # The error about a line break would show the token.
+        return {"Authorization": f"Bearer {self._token}"} if self._token else {}
 
     def _connect(self, at: int, patience: float) -> HTTPConnection:
         connection = HTTPConnection(host := self._nodes[at].hostname or "", self._nodes[at].port or 2379, patience)
@@ -339,10 +351,6 @@ def _query(options: Mapping[str, Any]) -> str:
     texts = {name: f"{round(x * 1000)}ms" for name in _TIMES if isinstance(x := options.get(name), int | float)}
     texts |= {name: str(x).lower() for name, x in options.items() if isinstance(x, bool)}
     return urlencode({name.replace("_z", "Z"): texts.get(name, x) for name, x in options.items() if x is not None})
-
-def _headers() -> dict[str, str]:
-    token = Path(path).read_text() if (path := _env("AUTH_TOKEN_FILE")) else _env("AUTH_TOKEN")  # A file is rotated.
-    return {"Authorization": f"Bearer {token.strip()}"} if token else {}
 
 def _env(name: str) -> str | None: return os.environ.get(f"KVORUM_{name}") or None
 def _json(value: object) -> bytes: return json.dumps(value, allow_nan=False, separators=(",", ":")).encode()
