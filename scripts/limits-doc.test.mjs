@@ -46,9 +46,9 @@ const ROWS = {
     'server/src/api/http/limits.ts',
     'WATCH_STREAMS_MAX',
   ],
-  'HTTP requests that wait at a node to `replace` a job': [
+  'HTTP requests that wait at a node to `replace` a job, or to add to a group in a `/txn`': [
     'server/src/api/http/limits.ts',
-    'REPLACE_WAITING_BYTES_MAX',
+    'TURNS_WAITING_BYTES_MAX',
   ],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'lists that a node keeps open between two pages': ['server/src/api/grpc/open-lists.ts', 'OPEN_LISTS_MAX'],

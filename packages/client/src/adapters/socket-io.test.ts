@@ -6,7 +6,7 @@ import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import * as adapters from 'socket.io-adapter';
 import { ClientError } from '../base/errors.js';
 import { numbered, startApp, startPair, untilError, untilJoined } from '../testing/socket-io-rig.js';
-import { memoryKv } from '../testing/suite-node.js';
+import { memoryKv, memoryNode } from '../testing/suite-node.js';
 import { kvorumAdapter } from './socket-io.js';
 
 const KEY = 'socket.io/messages';
@@ -239,6 +239,17 @@ test('connectionStateRecovery gets a warning, and events keep their arguments', 
   const [ann, bob] = [await a.visit(), await b.visit()];
   a.io.emit('n', 0);
   assert.deepEqual([await ann.until(1), await bob.until(1)], [numbered(1), numbered(1)]);
+});
+
+test('it refuses a cache, which would evict the keys by which servers find each other', async (t) => {
+  const node = await memoryNode(t);
+  await node.cluster.keyspaces.create('pages', { maxBytes: '1MiB', whenFull: 'evict' });
+  const a = await startApp(t, node.keyspace('pages'));
+  await untilError(a, /out of reach: the keyspace pages is a cache/);
+  a.io.emit('lost');
+  await untilError(a, /1 of this server's messages.*pages is a cache/);
+  await assert.rejects(a.io.timeout(1).fetchSockets(), /timeout reached/);
+  assert.equal(await node.keyspace('pages').count(), 0);
 });
 
 test('wrong arguments are refused by name', () => {

@@ -10,6 +10,8 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { Duration } from '../base/quantity.js';
 import { durationMs } from '../kv/call-options.js';
+import type { Kv } from '../kv-interface.js';
+import { KvView } from '../kv-view.js';
 import { checkPrefix, keysOf, type KvOrTarget, type OwnedKv } from './keys-of.js';
 
 export interface KvorumAdapterOptions {
@@ -25,7 +27,8 @@ type Library<Adapter> = { Adapter: new (nsp: never) => Adapter; ClusterAdapter: 
 type Namespace = { name: string; server: { _opts: { connectionStateRecovery?: unknown } } };
 type Targets = { rooms: Set<string>; except?: Set<string>; flags?: { local?: boolean } };
 type Member = { onMessage(message: object): void; publish(message: object): void; fetchSockets(to: Targets): unknown };
-type Batch = { number: number; atMs: number; texts: string[]; length: number }; // Frozen when its write begins.
+/** Once it is sealed, its write has begun, and it takes no more messages. */
+type Batch = { number: number; atMs: number; texts: string[]; length: number; isSealed?: true };
 type BusDeps = OwnedKv & { prefix: string; retryMs: number; report: (what: string, cause?: unknown) => void };
 
 /** In characters, which take up to three bytes. A longer message is a batch of its own, and is compressed. */
@@ -34,6 +37,8 @@ const WAITING_LENGTH_MAX = 64 * 1024 * 1024;
 const SENDERS_MAX = 10_000;
 const PAUSE_MS = 3_000;
 const GZIP_START = 0x1f;
+/** A write that fails with one of these would fail again. */
+const finalCodes: ReadonlySet<string> = new Set(['REQUEST_TOO_LARGE', 'INVALID_ARGUMENT']);
 
 /** Creates what `io.adapter()` takes, from the module socket.io-adapter and a client, a node or an address. */
 export function kvorumAdapter<Adapter extends object>(
@@ -90,45 +95,58 @@ class Bus {
   readonly #deps: BusDeps;
   readonly #members = new Map<string, Member>();
   readonly #closing = new AbortController();
-  readonly #listening = Promise.withResolvers<unknown>();
+  readonly #listening = Promise.withResolvers<void>();
   /** The last batch of each sender. The sender that has been silent longest comes first. */
   readonly #seen = new Map<string, number>();
   readonly #waiting: Batch[] = [];
-  readonly #counts = { batches: 0, waitingLength: 0, refused: 0 };
+  #waitingLength = 0;
+  #lastNumber = 0;
+  /** The messages of this turn that could not be queued. They are reported together. */
+  #refused = 0;
   #writing: Promise<void> | undefined;
   /** Set after a report, because an outage fails the calls of all namespaces at once. */
-  #quiet: Promise<void> | undefined;
+  #quietUntilMs = 0;
 
   constructor(deps: BusDeps) {
     this.#deps = deps;
     void this.#listen(deps, this.#closing.signal);
   }
 
+  /** Throws once the client has learned that its keyspace is a cache. */
+  get #kv(): Kv {
+    KvView.refuseCache(this.#deps.kv, 'Socket.IO servers');
+    return this.#deps.kv;
+  }
+
   /** Renews a key that makes other servers await this one's answers. With heartbeats, a new server would know none. */
   join(name: string, member: Member): object {
-    const [{ kv, report }, { signal }] = [this.#deps, this.#closing];
+    const { signal } = this.#closing;
     const prefix = `${this.#deps.prefix}servers/${encodeURIComponent(name)}/`;
     const key = prefix + this.#id;
     const isJoined = (): boolean => this.#members.get(name) === member && !signal.aborted;
     const failed = (cause: unknown): undefined => {
-      if (!isJoined() || this.#quiet) return;
-      this.#quiet = pause().then(() => (this.#quiet = undefined));
-      report('the other servers are out of reach', cause);
+      if (!isJoined() || performance.now() < this.#quietUntilMs) return;
+      this.#quietUntilMs = performance.now() + PAUSE_MS;
+      this.#deps.report('the other servers are out of reach', cause);
     };
+    const renew = async (): Promise<unknown> => this.#kv.set(key, '', { ttl: '10s', signal });
+    const list = async () => this.#kv.list({ prefix }).toArray();
     this.#members.set(name, member);
     void Promise.race([this.#listening.promise, pause()]).then(async () => {
-      for (; isJoined(); await pause()) await kv.set(key, '', { ttl: '10s', signal }).catch(failed);
+      for (; isJoined(); await pause()) await renew().catch(failed);
     });
     let counting: Promise<number> | undefined;
     const count = async (): Promise<number> => {
-      const rows = await kv.list({ prefix }).toArray().catch(failed);
+      const rows = await list().catch(failed);
       counting = undefined;
       // Socket.IO catches no rejection. With an infinite count, its request times out instead of ending incomplete.
       return rows ? 1 + rows.filter((row) => row.keyText() !== key).length : Infinity;
     };
     const close = async (): Promise<void> => {
-      if (this.#members.get(name) !== member || !this.#members.delete(name)) return;
-      const leaving = kv.delete(key, { timeoutMs: PAUSE_MS }).catch(() => undefined); // The key also expires.
+      if (this.#members.get(name) !== member) return;
+      this.#members.delete(name);
+      // If this fails, the key expires.
+      const leaving = this.#deps.kv.delete(key, { timeoutMs: PAUSE_MS }).catch(() => undefined);
       if (this.#members.size > 0) return;
       this.#closing.abort();
       await Promise.all([leaving, this.#writing]).then(this.#deps.close);
@@ -139,33 +157,41 @@ class Bus {
   }
 
   #send(message: object): void {
-    const [{ report }, counts] = [this.#deps, this.#counts];
     try {
       const text = encode(message, this.#id);
-      if (counts.waitingLength + text.length > WAITING_LENGTH_MAX) throw new RangeError('64 MiB of messages wait');
+      if (this.#waitingLength + text.length > WAITING_LENGTH_MAX) throw new RangeError('64 MiB of messages wait');
       let batch = this.#waiting.at(-1);
-      if (batch === undefined || Object.isFrozen(batch) || batch.length + text.length > BATCH_LENGTH_MAX)
-        this.#waiting.push((batch = { number: ++counts.batches, atMs: performance.now(), texts: [], length: 0 }));
+      if (batch === undefined || batch.isSealed || batch.length + text.length > BATCH_LENGTH_MAX) {
+        batch = { number: ++this.#lastNumber, atMs: performance.now(), texts: [], length: 0 };
+        this.#waiting.push(batch);
+      }
       batch.texts.push(text);
       batch.length += text.length;
-      counts.waitingLength += text.length;
+      this.#waitingLength += text.length;
       this.#writing ??= this.#write(this.#deps);
     } catch (cause) {
-      counts.batches += 1; // The gap in the numbers tells the receivers.
-      if (++counts.refused === 1) queueMicrotask(() => (report(unsent(counts.refused), cause), (counts.refused = 0)));
+      // The gap in the numbers tells the receivers.
+      this.#lastNumber += 1;
+      if (++this.#refused > 1) return;
+      queueMicrotask(() => {
+        this.#deps.report(unsent(this.#refused), cause);
+        this.#refused = 0;
+      });
     }
   }
 
-  async #write({ kv, prefix, retryMs, report }: BusDeps): Promise<void> {
+  async #write({ prefix, retryMs, report }: BusDeps): Promise<void> {
     await setImmediate();
     for (let batch = this.#waiting[0]; batch !== undefined; batch = this.#waiting[0]) {
-      const text = `${this.#id}\n${batch.number}\n[${Object.freeze(batch).texts.join()}]`;
+      batch.isSealed = true;
+      const text = `${this.#id}\n${batch.number}\n[${batch.texts.join()}]`;
       try {
-        await kv.set(`${prefix}messages`, batch.length > BATCH_LENGTH_MAX ? gzipSync(text) : text, { ttl: '1m' });
+        await this.#kv.set(`${prefix}messages`, batch.length > BATCH_LENGTH_MAX ? gzipSync(text) : text, { ttl: '1m' });
         this.#take((each) => each === batch);
       } catch (cause) {
         const isOver = ({ atMs }: Batch) => this.#closing.signal.aborted || performance.now() - atMs >= retryMs;
-        const lost = this.#take(Object(cause).code === 'REQUEST_TOO_LARGE' ? (each) => each === batch : isOver);
+        const isRefused = cause instanceof ClientError && finalCodes.has(cause.code);
+        const lost = this.#take(isRefused ? (each) => each === batch : isOver);
         if (lost > 0) report(unsent(lost), cause);
         else await setTimeout(PAUSE_MS / 10);
       }
@@ -176,7 +202,7 @@ class Bus {
   /** Removes the oldest batches, as far as they have ended, and counts their messages. */
   #take(hasEnded: (batch: Batch) => boolean): number {
     const taken = this.#waiting.splice(0, this.#waiting.findLastIndex(hasEnded) + 1);
-    for (const { length } of taken) this.#counts.waitingLength -= length;
+    for (const { length } of taken) this.#waitingLength -= length;
     return taken.reduce((sum, { texts }) => sum + texts.length, 0);
   }
 
@@ -184,7 +210,8 @@ class Bus {
     for (let start: number | undefined; !signal.aborted; start = undefined) {
       try {
         const watch = kv.watch({ key: `${prefix}messages`, fromRevision, signal });
-        this.#listening.resolve((start = await watch.started()));
+        start = await watch.started();
+        this.#listening.resolve();
         for await (const { kv: row } of watch.events()) if (row) this.#guard(() => this.#receive(row.value));
       } catch (cause) {
         if (!signal.aborted) report('this server may miss messages of the others', cause);
@@ -197,7 +224,8 @@ class Bus {
 
   #receive(stored: Uint8Array): void {
     const [sender = '', digits, json = ''] = toText(stored[0] === GZIP_START ? gunzipSync(stored) : stored).split('\n');
-    const [number, last = number - 1] = [Number(digits), this.#seen.get(sender)];
+    const number = Number(digits);
+    const last = this.#seen.get(sender) ?? number - 1;
     if (sender === this.#id || number <= last) return;
     const revive = (_: string, value: unknown): unknown =>
       typeof value === 'string' && value.startsWith(sender) ? Buffer.from(value.slice(sender.length), 'base64') : value;

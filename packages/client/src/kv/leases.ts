@@ -147,8 +147,11 @@ export class Leases {
     return { id: lease.id, ttlMs: lease.ttlMs, lived: kept(lease).lived };
   }
 
-  /** For a lease that another program takes over: gives it its whole ttl, unless it still has nearly all of it. */
-  static refresh(lease: Lease): Promise<void> {
+  /**
+   * For a lease that another program takes over: gives it its whole ttl, unless it still has nearly all of it. False if it
+   * has run out. The servers may then still have it, but its revoke is on the way.
+   */
+  static refresh(lease: Lease): Promise<boolean> {
     return kept(lease).refresh();
   }
 
@@ -324,9 +327,15 @@ class KeptLease implements Lease {
     this.#keepAliveIn(Math.min(this.ttlMs * KEEP_ALIVE_PART, KEEP_ALIVE_MS_MAX) - msSince(sent, this.#deps.clock));
   }
 
-  async refresh(): Promise<void> {
-    if (msSince(this.#lived, this.#deps.clock) > this.ttlMs * FRESH_PART)
-      this.livesFrom(await this.#call(kvMethods.keepAliveLease, {}));
+  async refresh(): Promise<boolean> {
+    try {
+      if (msSince(this.#lived, this.#deps.clock) > this.ttlMs * FRESH_PART)
+        this.livesFrom(await this.#call(kvMethods.keepAliveLease, {}));
+    } catch (error) {
+      if (!isGone(error)) throw error;
+      this.end(error);
+    }
+    return !this.signal.aborted;
   }
 
   /** Called after timers were delayed. */

@@ -143,17 +143,9 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
       turn.kind === 'admitted' ? await moveToOwnLease(deps, waiting) : [waiting, turn];
     const end = (): Promise<void> => candidates.remove(candidate);
     if (outcome.kind === 'owner') {
-      const key = deps.prefix.key(outcome.key);
-      const [{ keyspace, spans, closer }, { signal: held }] = [deps, candidate.ownership];
-      return {
-        keyspace,
-        spans,
-        key,
-        token: outcome.token,
-        lease: outcome.lease,
-        signal: held,
-        end: () => closer.finish(end),
-      };
+      const { keyspace, spans, closer, prefix: keys } = deps;
+      const held = { key: keys.key(outcome.key), token: outcome.token, lease: outcome.lease };
+      return { ...held, keyspace, spans, signal: candidate.ownership.signal, end: () => closer.finish(end) };
     }
     isPatient ||= waiting.candidate.registration !== undefined;
     if (outcome.kind === 'lost') continue;

@@ -11,7 +11,7 @@
  */
 import { rateLimitKeys } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../base/call-options-check.js';
-import { ClientError, invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { LinkedSet } from '../base/linked-set.js';
 import type { Duration } from '../base/quantity.js';
@@ -135,7 +135,7 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
     const mayHaveBegun = !window.isReserved && (count === 0 || window.endMs <= clock.nowMs());
     // A keyspace that was created again as the other kind has other counters.
     const isOutdated = readIn !== history();
-    if (value - cost < count || mayHaveBegun || isOutdated) window = await read();
+    if (value - cost < count || mayHaveBegun || isOutdated) window = await read().catch(afterCounting);
     if (window.key !== key && (window.isReserved || isOutdated)) continue;
     window.count = Math.max(window.count, value);
     const resetMs = value === cost ? perMs : leftMs(window);
@@ -202,6 +202,10 @@ async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): 
 
 function idOf({ name, perMs }: Limit): string {
   return `${perMs} ${name}`;
+}
+
+function afterCounting(error: unknown): never {
+  throw error instanceof ClientError ? partlyDone(error, 'this call may have been counted') : error;
 }
 
 function ifFull(error: unknown): undefined {

@@ -16,7 +16,7 @@ import type { Keys } from './keys.js';
 import type { JobWorker } from './queue/formats/claim-token.js';
 
 /** A client has all of this, and so has a node, which runs recipes for its HTTP routes. */
-export interface RecipeDeps extends LockDeps {
+export interface RecipeDeps {
   readonly kv: Pick<Keys, 'get' | 'getMany' | 'list' | 'count' | 'set' | 'delete' | 'increment' | 'txn' | 'lease'> & {
     watch(options: WatchOptions): AsyncIterable<WatchBatch>;
   };
@@ -54,10 +54,6 @@ export interface RecipeDeps extends LockDeps {
   readonly closer: Closer;
   /** Only for a result of `prefix()` or `keyspace()`, which a program may make anew for each request. */
   readonly view?: View | undefined;
-}
-
-/** What locks and elections need. */
-interface LockDeps {
   /** What the value of a lock, and the mark of a job, say about their holder. */
   readonly process: JobWorker | undefined;
   /** As `kv.txn`, but it shares a message with other writes. */

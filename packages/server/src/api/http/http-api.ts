@@ -21,6 +21,7 @@ import type { CompleteHttpOptions } from './options.js';
 import { QueueChores } from './queue-chores.js';
 import { ReadyCheck } from './ready-check.js';
 import type { RouteDeps } from './route.js';
+import { Turns } from './turns.js';
 import { HttpWatches } from './watch-streams.js';
 
 /** Interval of checks for running requests while draining, in milliseconds. */
@@ -28,7 +29,7 @@ const DRAIN_POLL_MS = 5;
 
 export type HttpApiDeps = Omit<
   RouteDeps,
-  'isDraining' | 'isOpsPort' | 'strictHealth' | 'hostNames' | 'watches' | 'chores' | 'live' | 'ready'
+  'isDraining' | 'isOpsPort' | 'strictHealth' | 'hostNames' | 'watches' | 'chores' | 'turns' | 'live' | 'ready'
 >;
 
 export class HttpApi {
@@ -51,6 +52,7 @@ export class HttpApi {
       hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
       chores: new QueueChores(deps),
+      turns: new Turns(),
       live: new LiveStreams(options.opsOnly ? { ...deps, authorizer: noChecks, isOpsPort: true } : deps),
       ready: new ReadyCheck(deps, options),
     };

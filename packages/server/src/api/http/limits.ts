@@ -16,8 +16,8 @@ export const revisionMax = Number.MAX_SAFE_INTEGER;
 export const CONTENDED_WRITE_MS = 5_000;
 /** The same for a job that replaces another, including the wait for earlier ones with its id. */
 export const REPLACE_JOB_MS = 30_000;
-/** All requests of a node that wait for such earlier ones. */
-export const REPLACE_WAITING_BYTES_MAX = 64 * 1024 * 1024;
+/** All requests of a node that wait for such earlier ones, or for those that add to the same group in a transaction. */
+export const TURNS_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Default of `?wait=` for a job, a result or a lock. Many proxies give up after a minute. */
 export const WAIT_MS = 30_000;
 /** The name of a worker is part of a key, and of each receipt. */

@@ -5,19 +5,9 @@
 import { acquireLock } from '@kvorum/client/internal/recipes/lock.js';
 import { WAIT_MS } from './limits.js';
 import { byteField } from './ndjson.js';
-import { parseBytes } from './query.js';
+import { parseBytes, parseCount, parseTime, waitUpTo } from './query.js';
 import { recipeDeps } from './recipe-deps.js';
-import {
-  handOver,
-  hostOf,
-  nameIn,
-  parseCount,
-  parseTime,
-  prefixIn,
-  recipeRoute,
-  refuseBody,
-  waitUpTo,
-} from './recipe-route.js';
+import { handOver, hostOf, nameIn, prefixIn, recipeRoute, refuseBody } from './recipe-route.js';
 
 /** TCP notices after about this time that the machine of a waiting caller has died. */
 const PROBE_MS = 15_000;

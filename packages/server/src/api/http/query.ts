@@ -1,8 +1,10 @@
 /** Strict parser for query strings: each route lists its parameters, and others are errors. */
 import { Buffer } from 'node:buffer';
+import { exactText } from '@kvorum/client/internal/base/bytes.js';
 import { readMs, readMsWithUnit, TIMESTAMP_MIN } from '@kvorum/client/internal/base/quantity.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { KvorumError } from '@kvorum/protocol';
+import { refused } from '../../service/refused.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { invalid, invalidValue, invalidWith } from './invalid.js';
 import { LIST_LIMIT_MAX, revisionMax, TIMEOUT_MS_MIN } from './limits.js';
@@ -67,6 +69,7 @@ export function timeIn(minMs: number, maxMs: number): Parser<number> {
 
 export const parseTimeout = timeIn(TIMEOUT_MS_MIN, REQUEST_TIMEOUT_MS_MAX);
 export const parseRevision = integerIn(1, revisionMax);
+export const parseCount = integerIn(1, Number.MAX_SAFE_INTEGER);
 export const parseLimit = integerIn(1, LIST_LIMIT_MAX);
 
 export function parseBytes(text: string | undefined, field: string): Uint8Array {
@@ -90,6 +93,31 @@ export function parseTtl(text: string, field: string): number {
   if (Number(text) > TIMESTAMP_MIN)
     throw invalid(field, `${field} looks like a timestamp: give the time from now on instead`, allowed);
   throw invalidValue(field, text, allowed);
+}
+
+/** With replacement characters, different names or ids would become the same. */
+export function parseExactText(encoded: string | undefined, field: string): string {
+  const text = exactText(parseBytes(encoded, field));
+  if (text === undefined) throw refused(field, `the ${field} is not UTF-8`, 'percent-encoded UTF-8');
+  return text;
+}
+
+/** For the client's code, which takes any text with a unit, but not any number. */
+export function parseTime(encoded: string | undefined, field: string): string {
+  return `${parseTtl(parseText(encoded, field), field)}ms`;
+}
+
+/** A program may compute a delay of zero or less, which means now. */
+export function parseDelay(encoded: string | undefined, field: string): string {
+  return readMsWithUnit(parseText(encoded, field)) === 0 ? '0ms' : parseTime(encoded, field);
+}
+
+export function waitUpTo(longest: string): Parser<number> {
+  return (encoded, field) => {
+    const ms = readMsWithUnit(parseText(encoded, field));
+    if (ms !== undefined && ms <= (readMsWithUnit(longest) ?? 0)) return ms;
+    throw invalidValue(field, encoded, `0 to ${longest}, with a unit; to wait longer, repeat the request`);
+  };
 }
 
 /** The id of a lease. */

@@ -1,7 +1,7 @@
 /**
  * What `work` does beside its jobs, for queues whose workers use HTTP: it adds the ticks of repeating jobs, repairs
  * groups, and deletes leftovers. Starting that reads all schedules and groups, so it outlasts the request, for each
- * queue and user. It has that user's rights, and their name in the audit log.
+ * queue and credential. It has that credential's rights, and its user's name in the audit log.
  */
 import { isTransient } from '@kvorum/client/internal/base/error-kinds.js';
 import { GroupRepair } from '@kvorum/client/internal/recipes/queue/groups/group-repair.js';
@@ -9,20 +9,16 @@ import { Leftovers } from '@kvorum/client/internal/recipes/queue/managing/leftov
 import { Ticker } from '@kvorum/client/internal/recipes/queue/repeating/ticker.js';
 import { type Chore, keepRunning } from '@kvorum/client/internal/recipes/queue/running/worker.js';
 import { pause } from '@kvorum/client/internal/recipes/recipe.js';
-import type { Timer } from '../../env/env.js';
-import type { Call } from '../../service/execute.js';
 import type { Exchange } from './exchange.js';
 import type { OpenQueue } from './open-queue.js';
 import type { Requester } from './recipe-calls.js';
 import { recipeDeps } from './recipe-deps.js';
 import type { RouteDeps } from './route.js';
 
-type ChoresDeps = Pick<RouteDeps, 'authorizer' | 'clock' | 'execute' | 'log' | 'random'>;
+type ChoresDeps = Pick<RouteDeps, 'clock' | 'execute' | 'log' | 'random'>;
 
-/** The chores of one queue and user. */
+/** The chores of one queue and credential. */
 interface Chores {
-  /** Of the latest request, because a token can end. */
-  from: Pick<Call, 'caller' | 'origin'>;
   endMs: number;
   readonly stop: AbortController;
   /** Resolves when the ticks that were due have their jobs, or after a short time. */
@@ -40,7 +36,6 @@ export class QueueChores {
   readonly #node: ChoresDeps;
   /** The most recently used last. */
   readonly #all = new Map<string, Chores>();
-  #timer: Timer | undefined;
   #isStopped = false;
 
   constructor(node: ChoresDeps) {
@@ -50,42 +45,40 @@ export class QueueChores {
   /** Never rejects. A take awaits it, so that a worker that asks only now and then finds the job of a tick. */
   keep(exchange: Exchange, queue: OpenQueue, waitMs: number): Promise<void> | undefined {
     if (this.#isStopped) return undefined;
-    const { clock, authorizer } = this.#node;
-    const { caller, keyspace, historyId, api, connection, audited } = exchange;
-    const from: Chores['from'] = { caller, origin: { api, connection, audited } };
-    const key = [authorizer.ownerOf(caller)?.id, keyspace, historyId, queue.deps.prefix.prefix(queue.prefix)].join('/');
-    const known = this.#all.get(key);
-    const chores = known ?? { from, endMs: 0, stop: new AbortController(), begun: Promise.withResolvers<void>() };
-    chores.from = from;
-    chores.endMs = Math.max(chores.endMs, clock.nowMs() + waitMs + LINGER_MS);
+    const key = JSON.stringify([exchange.caller, exchange.historyId, queue.key]);
+    const chores = this.#all.get(key) ?? this.#start(key, exchange, queue);
+    chores.endMs = Math.max(chores.endMs, this.#node.clock.nowMs() + waitMs + LINGER_MS);
     this.#all.delete(key);
     this.#all.set(key, chores);
-    if (known !== undefined) return chores.begun.promise;
-    this.#timer ??= clock.setInterval(CHECK_MS, () => this.#endIf(({ endMs }) => endMs <= clock.nowMs()));
-    if (this.#all.size > QUEUES_MAX) this.#endIf(() => this.#all.size > QUEUES_MAX);
-    // The next request starts them again, and gets the same error.
-    this.#run(chores, exchange, queue).catch(() => this.#endIf((each) => each === chores));
+    if (this.#all.size > QUEUES_MAX) this.#all.values().next().value?.stop.abort();
     return chores.begun.promise;
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#endIf(() => true);
+    for (const { stop } of this.#all.values()) stop.abort();
   }
 
-  #endIf(isOver: (chores: Chores) => boolean): void {
-    for (const [key, chores] of this.#all) {
-      if (!isOver(chores)) continue;
-      this.#all.delete(key);
-      chores.stop.abort();
+  #start(key: string, exchange: Exchange, queue: OpenQueue): Chores {
+    const { clock } = this.#node;
+    const chores: Chores = { endMs: 0, stop: new AbortController(), begun: Promise.withResolvers() };
+    const timer = clock.setInterval(CHECK_MS, () => {
       chores.begun.resolve();
-    }
-    if (this.#all.size > 0) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
+      if (chores.endMs <= clock.nowMs()) chores.stop.abort();
+    });
+    chores.stop.signal.addEventListener('abort', () => {
+      this.#all.delete(key);
+      timer.cancel();
+      chores.begun.resolve();
+    });
+    // The next request starts them again, and gets the same error.
+    this.#run(chores, exchange, queue).catch(() => chores.stop.abort());
+    return chores;
   }
 
-  async #run(chores: Chores, { keyspace, historyId }: Exchange, { name, prefix, deps: { prefix: keys } }: OpenQueue) {
+  async #run(chores: Chores, exchange: Exchange, { name, prefix, deps: { prefix: keys } }: OpenQueue): Promise<void> {
+    const { keyspace, caller, historyId, api, connection, audited } = exchange;
+    const call = { keyspace: keyspace ?? '', caller, historyId, origin: { api, connection, audited } } as const;
     const { clock, execute, log, random } = this.#node;
     const { signal } = chores.stop;
     const requester: Requester = {
@@ -93,26 +86,20 @@ export class QueueChores {
       keyspace,
       historyId,
       isGone: false,
-      execute: (operation, request, timeoutMs) =>
-        execute(operation, request, { keyspace: keyspace ?? '', ...chores.from, timeoutMs, historyId }),
+      execute: (operation, request, timeoutMs) => execute(operation, request, { ...call, timeoutMs }),
     };
     const deps = await recipeDeps(requester, { random, isDraining: false }, keys, { timeoutMs: undefined });
     const report = (error: unknown): void => {
-      const { code, message }: Partial<Record<string, unknown>> = Object(error);
-      if (code === 'HISTORY_CHANGED' || code === 'KEYSPACE_NOT_FOUND') this.#endIf((each) => each === chores);
+      const { code, message: cause }: Partial<Record<string, string>> = Object(error);
+      if (code === 'HISTORY_CHANGED' || code === 'KEYSPACE_NOT_FOUND') chores.stop.abort();
       else if (!isTransient(error) && code !== 'NO_SPACE')
-        log.warn('a repeating job or a group of a queue cannot go on', {
-          keyspace,
-          queue: name,
-          cause: String(message),
-        });
+        log.warn('a repeating job or a group of a queue cannot go on', { keyspace, queue: name, cause });
     };
     const [ticker, leftovers] = [new Ticker(deps, name), new Leftovers(deps)];
     const tick: Chore = () => ticker.run(signal, chores.begun.resolve).finally(chores.begun.resolve);
     const sweep: Chore = async () => {
       for (; !signal.aborted; await pause(deps, SWEEP_EVERY_MS, signal)) await leftovers.sweep(prefix, signal);
     };
-    void pause(deps, CHECK_MS, chores.begun.promise).then(chores.begun.resolve);
     const repairing = new GroupRepair(deps, name).start(report);
     await Promise.all([tick, sweep].map((chore) => keepRunning(deps, chore, signal, report)));
     repairing.cancel();

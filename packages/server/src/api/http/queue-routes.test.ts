@@ -135,7 +135,7 @@ test('replacements wait up to a limit, and one whose caller hangs up frees its s
   assert.equal(api.metrics.http.openRequests, 1 + 44);
   assert.deepEqual(await probe(), {
     code: 'TOO_MANY_REQUESTS',
-    message: 'too many requests wait to replace a job; try again later',
+    message: 'too many requests wait for their turn at a job or group; try again later',
     mayHaveHappened: false,
   });
   assert.equal((await api.call('POST', `${path}other`, { body })).status, 200);
@@ -150,7 +150,7 @@ test('replacements wait up to a limit, and one whose caller hangs up frees its s
 test('a group is refused until all nodes know it', async (t) => {
   const api = await start(t, 0);
   t.mock.method(defaultLimits, 'featureLevel', () => 7);
-  assert.deepEqual((await api.call('POST', '/queues/q/jobs?group=a')).error, {
+  assert.deepEqual((await api.call('POST', '/queues/q/jobs?group=a', { body: '1' })).error, {
     code: 'UNAVAILABLE',
     message:
       'this request works only after every node has reported a version of kvorum that supports it: upgrade older nodes, and start those that are down',

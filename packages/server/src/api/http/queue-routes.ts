@@ -15,29 +15,25 @@ import {
 } from '@kvorum/client/internal/recipes/queue/reading/job-lists.js';
 import { checkGroup, checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/adding/new-job.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/managing/run-now.js';
-import { ORDER_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
-import { tooOldNodes } from '../../service/public-errors.js';
 import { refused } from '../../service/refused.js';
 import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
 import { jobResult } from './job-result.js';
-import { JOB_PAGE_BYTES, REPLACE_JOB_MS, WAIT_MS } from './limits.js';
+import { JOB_PAGE_BYTES, REPLACE_JOB_MS } from './limits.js';
 import { openQueue, openToWrite, queueParameters, reading, writing } from './open-queue.js';
-import { integerIn, parseOverride, parseText, type QueryOf } from './query.js';
 import {
-  answer,
-  nameIn,
+  integerIn,
   parseCount,
   parseDelay,
   parseExactText,
-  prefixIn,
-  recipeRoute,
-  required,
+  parseOverride,
+  parseText,
+  type QueryOf,
   waitUpTo,
-} from './recipe-route.js';
-import { ReplaceTurns } from './replace-turns.js';
+} from './query.js';
+import { answer, recipeRoute, required } from './recipe-route.js';
 import type { Route, RouteDeps } from './route.js';
 import { checkedJson, type JsonPart, objectParts, sendParts, tooLarge } from './stored-json.js';
 
@@ -65,8 +61,6 @@ const addParameters = {
 
 const DONE_JOB_ADVICE = '. A job that is done is deleted; ask /queues/{name}/result for it';
 
-const replaceTurns = new WeakMap<RouteDeps, ReplaceTurns>();
-
 export const queueRoutes: readonly Route[] = [
   recipeRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
   recipeRoute({ ...reading, path: '/queues/{id}', parameters: groupParameters, hint: '/queues/{name}' }, describeQueue),
@@ -83,23 +77,15 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   let added = true;
   const settings = settingsOf({ ...query, onDuplicate: () => (added = false) });
   const givenId = query.id === undefined ? undefined : checkId(query.id);
-  // Below this level, a full node does not let workers advance a group.
-  if (settings.group !== undefined && exchange.limits.featureLevel() < ORDER_LEVEL) throw tooOldNodes();
   const body = await readBody(exchange, requestBytesMax, tooLarge('job'));
-  const { timeout = settings.replaces ? REPLACE_JOB_MS : undefined } = query;
+  const { replaces } = settings;
+  const { timeout = replaces ? REPLACE_JOB_MS : undefined } = query;
   // First, because parsing a large job blocks the node.
-  const queue = await openToWrite(exchange, { ...query, ...(timeout && { timeout }) }, node, {
-    isLong: settings.replaces,
-  });
+  const { deps, name, key, deadline } = await openToWrite(exchange, { ...query, timeout }, node, { isLong: replaces });
   const jobs = [{ json: checkedJson(body, 'job'), id: givenId }];
-  const { deps, name, prefix, deadline } = queue;
   const add = (): Promise<string[]> => new Adder(deps, name).add(jobs, settings, deadline);
-  const addInTurn = (): Promise<string[]> => {
-    const turns = replaceTurns.getOrInsertComputed(node, () => new ReplaceTurns());
-    const job = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${givenId}`;
-    return turns.run(job, { exchange, deadline, bodyBytes: body.length }, add);
-  };
-  const [id] = await (settings.replaces ? addInTurn() : add());
+  const turn = { exchange, deadline, bodyBytes: body.length };
+  const [id] = await (replaces ? node.turns.run(`${key}/job/${givenId}`, turn, add) : add());
   answer(exchange, { id, added });
 }
 
@@ -140,10 +126,8 @@ async function remove(exchange: Exchange, query: QueryOf<typeof removeParameters
 }
 
 async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParameters>, node: RouteDeps): Promise<void> {
-  const { wait: waitMs = WAIT_MS, timeout: timeoutMs } = query;
   const id = idIn(query);
-  const wanted = { prefix: prefixIn(query), name: nameIn(exchange), id, waitMs, timeoutMs };
-  const text = await jobResult(exchange, node, wanted);
+  const text = await jobResult(exchange, node, { ...query, id });
   const fields = { id, done: text !== undefined };
   return text
     ? sendParts(exchange, objectParts(fields, { result: text }))

@@ -1,9 +1,9 @@
 /** `POST /rate-limits/{name}`: the client's `rateLimit`, for other languages. */
 import { rateLimit } from '@kvorum/client/internal/recipes/rate-limit.js';
 import { errorBody, errorTable, KvorumError } from '@kvorum/protocol';
-import { parseBytes, parseTimeout } from './query.js';
+import { parseBytes, parseCount, parseTime, parseTimeout } from './query.js';
 import { recipeDeps } from './recipe-deps.js';
-import { answer, nameIn, parseCount, parseTime, prefixIn, recipeRoute, refuseBody, required } from './recipe-route.js';
+import { answer, nameIn, prefixIn, recipeRoute, refuseBody, required } from './recipe-route.js';
 
 export const rateLimitRoute = recipeRoute(
   {
@@ -26,11 +26,6 @@ export const rateLimitRoute = recipeRoute(
     const seconds = Math.ceil(result.retryAfterMs / 1_000);
     const message = `this call would exceed the limit of ${limit}; try again in ${seconds} s`;
     const body = { ...result, ...errorBody(new KvorumError('RATE_LIMITED', message, { mayHaveHappened: false })) };
-    exchange.sendJson(errorTable.RATE_LIMITED.http, body, [
-      'Retry-After',
-      String(seconds),
-      'Cache-Control',
-      'no-store',
-    ]);
+    answer(exchange, body, errorTable.RATE_LIMITED.http, ['Retry-After', String(seconds)]);
   },
 );

@@ -29,7 +29,7 @@ import type { Exchange } from './exchange.js';
 
 export interface Requester
   extends Pick<Exchange, 'clock' | 'execute' | 'historyId' | 'isGone' | 'keyspace'>,
-    Partial<Pick<Exchange, 'connection' | 'freeRoom'>> {
+    Partial<Pick<Exchange, 'connection' | 'freeRoom' | 'limits'>> {
   readonly getsAtOnce?: number;
 }
 

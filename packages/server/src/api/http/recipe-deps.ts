@@ -19,6 +19,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { clientClock } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { operations } from '../../service/operations/operations.js';
+import { tooOldNodes } from '../../service/public-errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { RecipeCalls, type Requester } from './recipe-calls.js';
 import type { RouteDeps } from './route.js';
@@ -27,6 +28,8 @@ import type { RouteDeps } from './route.js';
 const originals = new WeakMap<ClientError, KvorumError>();
 /** The client's code needs a default time limit. This one is so long that the node's request timeout applies. */
 const NO_LIMIT_MS = 3_600_000;
+/** A grant is repeated while its answers come too late for the ttl, even if the caller has left. */
+const GRANT_MS = 10_000;
 
 export interface StepOptions {
   /** Of each step that has no limit of its own. */
@@ -85,11 +88,11 @@ export async function recipeDeps(
     batchedTxn: () => kv.txn(),
     countShallow: (options) => kv.count(options, { shallow: true }),
     waitUnclaimed: (range, signal) => kv.waitUnclaimed(range, signal),
-    leaseForJobs: (options) => leases.grant(owner, verbs, options, true),
+    leaseForJobs: (options) => leases.grant(owner, verbs, { timeoutMs: GRANT_MS, ...options }, true),
     resumeLease: (spare) => leases.resume(owner, verbs, spare),
     spareLeases: new SpareLeases(upkeep),
-    // The routes check the level before they begin.
-    untilLevel: () => undefined,
+    untilLevel: (level) =>
+      (requester.limits?.featureLevel() ?? 0) < level ? Promise.reject(tooOldNodes()) : undefined,
     isCache: () => view?.isCache === true,
     upkeep,
     random,

@@ -22,6 +22,7 @@ import type { LiveStreams } from './live-streams.js';
 import { parseQuery, type QueryParameters } from './query.js';
 import type { QueueChores } from './queue-chores.js';
 import type { ReadyCheck } from './ready-check.js';
+import type { Turns } from './turns.js';
 import type { HttpWatches } from './watch-streams.js';
 
 export interface RouteDeps extends ExchangeContext {
@@ -52,6 +53,7 @@ export interface RouteDeps extends ExchangeContext {
   readonly grpcMethod?: ((path: string) => Method | undefined) | undefined;
   readonly watches: HttpWatches;
   readonly chores: QueueChores;
+  readonly turns: Turns;
   readonly live: LiveStreams;
   readonly ready: ReadyCheck;
 }

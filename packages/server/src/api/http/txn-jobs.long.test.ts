@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { type TestContext, test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startNode } from '../../embedded/index.js';
 import { startCluster } from '../../testing/cluster.js';
@@ -192,6 +193,8 @@ test('a burst on two groups at three nodes ends in the order of the commits, wit
   t.after(() => cluster.close());
   const leader = await cluster.leader();
   const callers = [...cluster.nodes.values()].map((node) => callerOf(node.clientAddress));
+  for (const call of callers)
+    await waitFor(async () => (await call('POST /queues/r/jobs?group=a', '1')).status === 200, 'the level for groups');
   const entries = () => leader.status().shards.find(({ keyspace }) => keyspace === 'default')?.commitIndex ?? 0;
   const [count, before, beganMs] = [300, entries(), performance.now()];
   const answers = await Promise.all(

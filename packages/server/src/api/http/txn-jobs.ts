@@ -9,18 +9,16 @@ import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { checkId, settingsOf, tooLarge } from '@kvorum/client/internal/recipes/queue/adding/new-job.js';
 import { TxnAdder } from '@kvorum/client/internal/recipes/queue/adding/txn-adder.js';
-import { queuePrefix } from '@kvorum/client/internal/recipes/queue/formats/queue-prefix.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
-import { ORDER_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
+import { requestBytesMax } from '@kvorum/protocol';
 import type { Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
-import { tooOldNodes } from '../../service/public-errors.js';
 import { slotOfRequest } from '../../service/request-slot.js';
 import type { Exchange } from './exchange.js';
 import { REPLACE_JOB_MS } from './limits.js';
-import { nodeError, recipeDeps } from './recipe-deps.js';
-import { ReplaceTurns } from './replace-turns.js';
+import { openToWrite } from './open-queue.js';
+import { recipeDeps } from './recipe-deps.js';
+import { answerError } from './recipe-route.js';
 import type { RouteDeps } from './route.js';
 import { type Add, type JsonTxn, parseJson, type Step } from './txn-json.js';
 
@@ -29,7 +27,6 @@ export type JsonResult = Omit<TxnResult, 'results'> & { readonly results: readon
 type Call = Readonly<{ exchange: Exchange; node: RouteDeps; deadline: Deadline; timeoutMs: number | undefined }>;
 type Jobs = Map<Step, Awaited<ReturnType<typeof openJob>>>;
 
-const groupTurns = new WeakMap<RouteDeps, ReplaceTurns>();
 /** Ends a dry run whose transaction has passed the checks. */
 const passed = new Error('the dry run has passed');
 /** The fields of an `add` that have other names in the client's errors. */
@@ -39,8 +36,6 @@ export async function commitTxn(exchange: Exchange, node: RouteDeps, txn: JsonTx
   const adds = [...txn.success, ...txn.failure].filter((step) => step.kind === 'add');
   if (adds.length === 0) return exchange.execute(operations.txn, { txn: txn as Txn, options: {} }, timeoutMs);
   const hasGroup = adds.some(({ options }) => options.group !== undefined);
-  // Below this level, a full node does not let workers advance a group.
-  if (hasGroup && exchange.limits.featureLevel() < ORDER_LEVEL) throw tooOldNodes();
   const deadline = new Deadline(exchange, { timeoutMs: timeoutMs ?? (hasGroup ? REPLACE_JOB_MS : undefined) });
   const [call, jobs]: [Call, Jobs] = [{ exchange, node, deadline, timeoutMs }, new Map()];
   try {
@@ -48,18 +43,13 @@ export async function commitTxn(exchange: Exchange, node: RouteDeps, txn: JsonTx
     await commit(call, txn, jobs, true).catch((error: Error) => error === passed || Promise.reject(error));
     // Only now, because parsing blocks the node: the caller may write to the queues, and all jobs fit into one request.
     for (const { job, path } of adds) parseJson(job, `${path}.job`);
-    const turns = groupTurns.getOrInsertComputed(node, () => new ReplaceTurns());
+    const turn = { exchange, deadline, bodyBytes: exchange.bodyBytes };
     const run = ([group, ...rest]: string[]): Promise<JsonResult> =>
-      group ? turns.run(group, { ...call, bodyBytes: exchange.bodyBytes }, () => run(rest)) : commit(call, txn, jobs);
-    // Each turn listens for a hang-up.
-    exchange.response.setMaxListeners(0);
+      group ? node.turns.run(group, turn, () => run(rest)) : commit(call, txn, jobs);
     // All requests take their turns in the same order, so none waits for another in a circle.
     return await run([...new Set(jobs.values().flatMap(({ group }) => (group ? [group] : [])))].sort());
   } catch (cause) {
-    const error = nodeError(cause);
-    if (!(error instanceof KvorumError)) throw error;
-    // The errors of the reads before the commit do not say that nothing was written.
-    throw new KvorumError(error.code, error.message, { mayHaveHappened: false, ...error.details }, error.cause);
+    throw answerError(exchange, cause);
   }
 }
 
@@ -69,11 +59,9 @@ async function openJob({ exchange, node, ...call }: Call, add: Add, earlier: { q
   const [id, settings] = [options.id === undefined ? undefined : checkId(options.id), settingsOf(options)];
   const json = job.subarray(job.findIndex(isNoSpace), job.findLastIndex(isNoSpace) + 1);
   if (json.length > requestBytesMax) throw tooLarge(json, `${requestBytesMax} bytes, including its keys`);
-  const deps = await recipeDeps(exchange, node, KeyPrefix.none.nested(add.prefix), { ...call, isLong: true });
-  const dryEnd = { prefix: await queuePrefix(deps, name), timeMs: 0, revision: 0, chance: 0 };
-  const start = deps.prefix.key(dryEnd.prefix);
-  await node.authorizer.requireWriter(exchange.caller, deps.keyspace, { start, end: prefixEnd(start) });
-  const queue = `${deps.keyspace}/${start.join()}`;
+  const where = { prefix: add.prefix, timeout: call.timeoutMs };
+  const { deps, prefix, key: queue } = await openToWrite(exchange, where, node, { isLong: true }, name);
+  const dryEnd = { prefix, timeMs: 0, revision: 0, chance: 0 };
   const adder = earlier.find((other) => other.queue === queue)?.adder ?? new TxnAdder(deps, name);
   /** The result is final after the commit. */
   const addTo = async (builder: Parameters<TxnAdder['add']>[0], isDry: boolean): Promise<Added> => {
@@ -82,7 +70,7 @@ async function openJob({ exchange, node, ...call }: Call, add: Add, earlier: { q
     result.id = await adder.add(builder, { json, id }, own, isDry ? { ...call, dryEnd } : call).catch(failAt(add));
     return result;
   };
-  return { addTo, adder, queue, group: settings.group && `${queue}/${settings.group}` };
+  return { addTo, adder, queue, group: settings.group && `${queue}/group/${settings.group}` };
 }
 
 /**

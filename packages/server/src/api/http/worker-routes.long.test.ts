@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { callerOf } from './testing/json-caller.js';
+import { callerOf } from './testing/json-caller.js';
 import { layouts, startRecipeNode as start } from './testing/recipe-node.js';
 
 const HELD = { status: 200, held: true };
@@ -338,5 +338,30 @@ test('a worker needs the grant of its queue, and a receipt is no right', async (
     }
     assert.deepEqual([await own.send('extend', job, '1'), await own.send('done', job, '2')], [HELD, HELD]);
     assert.equal(await queue.result(job.id), 2);
+  }
+});
+
+test('repeating jobs go on when the token of an earlier take is deleted', async (t) => {
+  const { node, call, addUser, enableRights } = await start(t);
+  const old = await addUser('worker', [{ access: 'readwrite', prefix: 'queues/q/' }]);
+  const { token } = await call('POST /auth/tokens', '{"name":"new","user":"worker"}');
+  const current = callerOf(node.clientAddress, token);
+  await enableRights();
+  assert.equal((await workerOf(old).take()).status, 204);
+  const asRoot = { authorization: `Basic ${btoa('root:secret-root')}` };
+  assert.equal((await call('DELETE /auth/tokens/worker', null, asRoot)).status, 204);
+  await current('PUT /queues/q/repeating?name=a&every=100ms', '1');
+  assert.equal((await workerOf(current).take('&wait=10s')).status, 200);
+});
+
+test('a job whose key was deleted by hand leaves a dead letter that can be read', async (t) => {
+  const { node, call } = await start(t);
+  const [queue, { take, send }] = [node.queue('q'), workerOf(call)];
+  for (const ending of ['bury', 'fail']) {
+    const id = await queue.add(1);
+    const job = await take('&attempts=1');
+    await node.deletePrefix('queues/q/jobs/');
+    await send(ending, job, 'no');
+    assert.equal((await queue.get(id))?.error, 'no', ending);
   }
 });

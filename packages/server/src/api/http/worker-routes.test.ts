@@ -85,3 +85,49 @@ test('the repeating jobs of a queue are read once for many takes, and no longer 
   api.skippedMs = 30_000;
   await waitFor(() => (api.beat(1_000), api.node.openWatches === 0), 'the end of the watch');
 });
+
+test('a job or lock whose lease runs out before the answer is not handed over', async (t) => {
+  for (const path of [`${TAKE}&timeout=3s`, '/locks/a?ttl=3s']) {
+    for (const outcome of ['late', 'expired']) {
+      const api = await start(t);
+      const [revoking, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      api.node.gate = (step, { timeoutMs }) => {
+        if (step === 'txn') api.skippedMs += 100;
+        if (step === 'revokeLease') return (revoking.resolve(), answered.promise);
+        // Only the last keep-alive before the answer has no time limit of its own.
+        if (step !== 'keepLease' || timeoutMs !== undefined) return undefined;
+        if (outcome === 'expired') throw new KvorumError('LEASE_NOT_FOUND', 'no such lease');
+        api.skippedMs += 3_000;
+        return revoking.promise;
+      };
+      const { status, text } = await api.call('POST', path);
+      answered.resolve();
+      assert.deepEqual([status, /lease ran out/.test(text)], [503, true], `${path} ${outcome}: ${text}`);
+    }
+  }
+});
+
+test('a take or lock gives up if no lease is granted within its short ttl', async (t) => {
+  const api = await start(t);
+  for (const path of ['/queues/q/take?wait=0&timeout=100ms', '/locks/a?wait=0&ttl=100ms']) {
+    let grants = 0;
+    api.node.gate = (step) => {
+      if (step !== 'grantLease') return undefined;
+      api.skippedMs += 1_000;
+      return (grants += 1) > 50 ? Promise.reject(new KvorumError('CORRUPT', 'too many grants')) : undefined;
+    };
+    assert.equal((await api.call('POST', path)).error['code'], 'TIMEOUT', path);
+  }
+});
+
+test('a rate limit that fails after it has counted does not say that nothing has happened', async (t) => {
+  const api = await start(t);
+  await post(api, '/rate-limits/a?limit=5&per=1h');
+  let hasCounted = false;
+  api.node.gate = (step) => {
+    hasCounted ||= step === 'increment';
+    return hasCounted && step === 'get' ? Promise.reject(new KvorumError('TIMEOUT', 'no answer')) : undefined;
+  };
+  const { status, error } = await api.call('POST', '/rate-limits/a?limit=5&per=1m');
+  assert.deepEqual([status, error['mayHaveHappened']], [503, true]);
+});

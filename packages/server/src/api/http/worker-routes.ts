@@ -11,7 +11,6 @@ import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
 import { dropped, JsonText, Unstorable } from '@kvorum/client/internal/recipes/queue/formats/job-json.js';
 import { keysOf } from '@kvorum/client/internal/recipes/queue/formats/job-keys.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/helpers/deadline.js';
-import type { Hold } from '@kvorum/client/internal/recipes/queue/running/hold.js';
 import { failing, finishing, Job, type JobParts, keeping } from '@kvorum/client/internal/recipes/queue/running/job.js';
 import { PROGRESS_BYTES_MAX } from '@kvorum/client/internal/recipes/queue/running/progress.js';
 import {
@@ -35,23 +34,18 @@ import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
 import { WAIT_MS, WORKER_NAME_BYTES_MAX } from './limits.js';
-import { type OpenQueue, openToWrite, writing } from './open-queue.js';
-import { parseBytes, parseText, type QueryOf } from './query.js';
+import { openToWrite, writing } from './open-queue.js';
 import {
-  answer,
-  handOver,
-  hostOf,
-  nameIn,
+  parseBytes,
   parseCount,
   parseDelay,
   parseExactText,
+  parseText,
   parseTime,
-  recipeRoute,
-  refuseBody,
-  required,
+  type QueryOf,
   waitUpTo,
-} from './recipe-route.js';
-import { ReplaceTurns } from './replace-turns.js';
+} from './query.js';
+import { answer, handOver, hostOf, nameIn, recipeRoute, refuseBody, required } from './recipe-route.js';
 import type { Route, RouteDeps } from './route.js';
 import { checkedJson, objectParts, sendParts, tooLarge } from './stored-json.js';
 
@@ -75,9 +69,8 @@ const doneParameters = { ...receiptParameters, dropped: parseText };
 /** These pass an overload like keep-alives, or it would cost workers their jobs. */
 const ending = { ...writing, isGated: false, parameters: receiptParameters };
 
-/** On a slow line, a take can last for several short windows. */
+/** Only so many takes compete as a window has room for, but at least these: on a slow line, one lasts for several windows. */
 const RATE_TAKES_MIN = 16;
-const rateTurns = new WeakMap<RouteDeps, ReplaceTurns>();
 
 const NO_REASON = 'the worker gave no reason';
 const NO_KEEP = 'the job is done, but its result was not stored: its take had no keep, such as keep=1h';
@@ -105,7 +98,9 @@ async function take(exchange: Exchange, query: QueryOf<typeof takeParameters>, n
   const taker = new Taker(queue.deps, queue.name, rules.timeoutMs, undefined, rate);
   const takeOne = async () =>
     (await new Consumer(queue.deps, taker, rules).take({ wait: deadline.leftMs ?? 0, signal }))?.hold;
-  const hold = await (rate === undefined ? takeOne() : inTurn(exchange, node, { ...queue, deadline }, rate, takeOne));
+  const turn = { exchange, deadline, atOnce: Math.max(RATE_TAKES_MIN, rate?.limit ?? 0) };
+  const line = rate && `${queue.key}/rate/${rate.limit}/${rate.perMs}`;
+  const hold = await (line === undefined ? takeOne() : node.turns.run(line, turn, takeOne, () => undefined));
   if (hold === undefined) return exchange.sendNothing(204, ['Cache-Control', 'no-store']);
   if (!(await handOver(exchange, hold.claim.shared.lease, () => taker.attempts.putBack(hold)))) return;
   const text = receiptText(hold, {
@@ -113,30 +108,10 @@ async function take(exchange: Exchange, query: QueryOf<typeof takeParameters>, n
     backoffMs: backoff === undefined ? -1 : durationMs('backoff', backoff, 0),
     keepMs: keep === undefined ? 0 : durationMs('keep', keep),
   });
-  const receipt = Buffer.from(`${checksumOf(exchange, query, text)} ${text}`).toBase64({
-    alphabet: 'base64url',
-    omitPadding: true,
-  });
+  const receipt = Buffer.from(`${checksumOf(exchange, query, text)} ${text}`).toString('base64url');
   const { id, group } = hold.keys;
   const fields = { id, attempt: hold.attempt, group, receipt, timeoutMs: rules.timeoutMs };
   return sendParts(exchange, objectParts(fields, { value: hold.row.text() }));
-}
-
-/** Only so many takes compete as a window has room for. One whose wait ends behind them gets no job. */
-function inTurn(
-  exchange: Exchange,
-  node: RouteDeps,
-  { deps, prefix, deadline }: OpenQueue,
-  rate: Rate,
-  take: () => Promise<Hold | undefined>,
-) {
-  const line = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${rate.limit}/${rate.perMs}`;
-  const turn = { exchange, deadline, bodyBytes: 0, atOnce: Math.max(RATE_TAKES_MIN, rate.limit) };
-  let taking: ReturnType<typeof take> | undefined;
-  return rateTurns
-    .getOrInsertComputed(node, () => new ReplaceTurns())
-    .run(line, turn, () => (taking = take()))
-    .catch(() => taking);
 }
 
 /** A cancelled job is extended, too, because its group must wait for as long as it runs. */
@@ -175,9 +150,9 @@ async function done(exchange: Exchange, query: QueryOf<typeof doneParameters>, n
 }
 
 async function fail(exchange: Exchange, query: DelayQuery, node: RouteDeps): Promise<void> {
-  const [receipt, error] = [receiptOf(exchange, query), await readError(exchange)];
+  const error = await readError(exchange);
   const delayMs = query.delay === undefined ? undefined : durationMs('delay', query.delay, 0);
-  await end(exchange, query, node, true, (parts) => {
+  await end(exchange, query, node, true, (parts, receipt) => {
     const backoffMs = receipt.backoffMs < 0 ? doubling(parts.hold.attempt) : receipt.backoffMs;
     return parts.attempts.end(parts.hold, () => failing(parts, error, (ownMs) => delayMs ?? ownMs ?? backoffMs));
   });
@@ -204,7 +179,7 @@ async function end(
   query: ReceiptQuery,
   node: RouteDeps,
   needsValue: boolean,
-  run: (parts: JobParts<undefined>) => Promise<void>,
+  run: (parts: JobParts<undefined>, receipt: Receipt) => Promise<void>,
 ): Promise<void> {
   const receipt = receiptOf(exchange, query);
   answer(exchange, { held: await endByReceipt(await openToWrite(exchange, query, node), receipt, needsValue, run) });

@@ -26,11 +26,11 @@ export async function queuePrefix(deps: RecipeDeps, name: string, deadline?: Dea
 }
 
 /** Runs `use` again if its calls show that the keyspace was created again, and the queue has another prefix there. */
-export async function withPrefix<T, Deps extends RecipeDeps>(
-  deps: Deps,
+export async function withPrefix<T>(
+  deps: RecipeDeps,
   name: string,
   deadline: Deadline,
-  use: (call: QueueCall<Deps>) => Promise<T>,
+  use: (call: QueueCall) => Promise<T>,
 ): Promise<T> {
   for (;;) {
     const prefix = await queuePrefix(deps, name, deadline);

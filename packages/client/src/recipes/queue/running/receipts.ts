@@ -55,7 +55,7 @@ export async function endByReceipt(
   { deps, prefix }: QueueCall,
   receipt: Receipt,
   needsValue: boolean,
-  end: (parts: JobParts<undefined>) => Promise<void>,
+  end: (parts: JobParts<undefined>, receipt: Receipt) => Promise<void>,
 ): Promise<boolean> {
   const { token, name, revision, take, timeoutMs, writtenAt } = receipt;
   const keys = keysOf(prefix, name);
@@ -70,8 +70,9 @@ export async function endByReceipt(
   const hold = new Hold({ keys, row, take, revision, claim, index: undefined, own: undefined }, tries, deps.aborts);
   hold.isOfReceipt = true;
   const options = { attemptsMax: receipt.attempts, keepMs: receipt.keepMs || undefined, report: () => undefined };
+  const attempts = new Attempts(deps, timeoutMs);
   try {
-    await end({ deps, attempts: new Attempts(deps, timeoutMs), hold, value: undefined, isJson: true, ...options });
+    await end({ deps, attempts, hold, value: undefined, isJson: stored !== undefined, ...options }, receipt);
     return hold.cancelled === undefined;
   } catch (error) {
     Leases.pause(lease, null);

@@ -132,6 +132,9 @@ export class Consumer<T> {
     const { attempts } = this.#taker;
     const attemptsMax = this.#rules.attempts;
     const [report, keepMs] = [worker?.report ?? warn, worker?.keepMs];
+    const partsOf = <Value>(hold: Hold, value: Value, isJson: boolean): JobParts<Value> => {
+      return { deps, attempts, hold, attemptsMax, keepMs, report, value, isJson };
+    };
     for (;;) {
       const hold = await this.#taker.take(wish);
       if (hold === undefined) return undefined;
@@ -139,23 +142,14 @@ export class Consumer<T> {
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
       if (hold.fate?.dropsJob === true) {
         // Giving it back drops it, unless its successor has been removed since.
-        const outdated = new Job({
-          deps,
-          attempts,
-          hold,
-          attemptsMax,
-          keepMs,
-          report,
-          value: undefined,
-          isJson: false,
-        });
+        const outdated = new Job(partsOf(hold, undefined, false));
         await outdated.postpone(0, call).finally(() => this.#taker.stoppedWorking(hold));
         continue;
       }
       let dying: Job;
       let error: unknown;
       try {
-        const parts = { deps, attempts, hold, attemptsMax, keepMs, report, value: hold.row.json<T>(), isJson: true };
+        const parts = partsOf(hold, hold.row.json<T>(), true);
         if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job: new Job(parts), hold, parts };
         dying = new Job(parts, hold.attempt - 1);
         error = new ClientError(
@@ -163,7 +157,7 @@ export class Consumer<T> {
           `attempt ${dying.attempt} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
         );
       } catch (notJson) {
-        dying = new Job({ deps, attempts, hold, attemptsMax, keepMs, report, value: hold.row.text(), isJson: false });
+        dying = new Job(partsOf(hold, hold.row.text(), false));
         error = notJson;
       }
       // The stack would be that of this function.
