@@ -1,6 +1,7 @@
 /** Workers and locks over HTTP when a step fails, the caller leaves or the node stops. */
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
+import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -58,6 +59,24 @@ test('a caller that hangs up while its job or lock is being taken costs no attem
   }
   assert.equal((await post(api, TAKE)).attempt, 1);
   assert.deepEqual(api.logged, []);
+});
+
+test('a busy worker takes its next job without a read, and an idle one writes nothing', async (t) => {
+  const api = await start(t);
+  await api.node.kv.put(Buffer.from('queues/q/jobs/1'), Buffer.from('1'));
+  const socket = await api.open();
+  const stepsOfTake = async (): Promise<string[]> => {
+    const steps: string[] = [];
+    api.node.gate = (step) => void steps.push(step);
+    socket.write('POST /queues/q/take?wait=0 HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    await once(socket, 'data');
+    return steps.filter((step) => ['list', 'grantLease', 'txn'].includes(step));
+  };
+  await stepsOfTake();
+  assert.deepEqual(await stepsOfTake(), ['grantLease', 'txn']);
+  for (const id of [0, 1]) await api.node.kv.delete(Buffer.from(`queues/q/jobs/${id}`));
+  await stepsOfTake();
+  assert.deepEqual(await stepsOfTake(), ['list']);
 });
 
 test('waiting takes and locks count as watches, and end when the node stops', async (t) => {

@@ -71,6 +71,8 @@ const ending = { ...writing, isGated: false, parameters: receiptParameters };
 
 /** Only so many takes compete as a window has room for, but at least these: on a slow line, one lasts for several windows. */
 const RATE_TAKES_MIN = 16;
+/** The connections whose last take got a job. Their next one probably does, too, and so saves a read. */
+const busy = new WeakSet<object>();
 
 const NO_REASON = 'the worker gave no reason';
 const NO_KEEP = 'the job is done, but its result was not stored: its take had no keep, such as keep=1h';
@@ -96,6 +98,7 @@ async function take(exchange: Exchange, query: QueryOf<typeof takeParameters>, n
   const deadline = new Deadline(queue.deps, { timeoutMs: wait || undefined });
   await node.chores.keep(exchange, queue, wait);
   const taker = new Taker(queue.deps, queue.name, rules.timeoutMs, undefined, rate);
+  if (busy.delete(exchange.connection)) taker.expectJob();
   const takeOne = async () =>
     (await new Consumer(queue.deps, taker, rules).take({ wait: deadline.leftMs ?? 0, signal }))?.hold;
   const turn = { exchange, deadline, atOnce: Math.max(RATE_TAKES_MIN, rate?.limit ?? 0) };
@@ -103,6 +106,7 @@ async function take(exchange: Exchange, query: QueryOf<typeof takeParameters>, n
   const hold = await (line === undefined ? takeOne() : node.turns.run(line, turn, takeOne, () => undefined));
   if (hold === undefined) return exchange.sendNothing(204, ['Cache-Control', 'no-store']);
   if (!(await handOver(exchange, hold.claim.shared.lease, () => taker.attempts.putBack(hold)))) return;
+  busy.add(exchange.connection);
   const text = receiptText(hold, {
     ...rules,
     backoffMs: backoff === undefined ? -1 : durationMs('backoff', backoff, 0),

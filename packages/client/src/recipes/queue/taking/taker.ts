@@ -165,6 +165,11 @@ export class Taker {
     });
   }
 
+  /** Lets the next round claim without looking first. */
+  expectJob(): void {
+    this.#isWoken = true;
+  }
+
   stoppedWorking(hold: Hold): void {
     const { keys, claim } = hold;
     const jobs = this.#working.get(claim.shared);
@@ -312,7 +317,7 @@ export class Taker {
     const isWoken = this.#isWoken;
     this.#isWoken = false;
     // Even an empty claim would count. But a caller whose time is over cannot wait to be woken.
-    if (this.#rate !== undefined && (isWoken || this.#overdue.size === 0)) return isWoken;
+    if (isWoken || (this.#rate !== undefined && this.#overdue.size === 0)) return isWoken;
     if (this.attempts.leases.current !== undefined) return true;
     const { prefix } = rangeOf(this.#prefix);
     return (await this.#deps.kv.list({ prefix, limit: 1, keysOnly: true }).toArray()).length > 0;
