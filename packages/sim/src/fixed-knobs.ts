@@ -37,7 +37,7 @@ export function readKnobs(option: string, text: string | undefined): FixedKnobs 
   if (text === undefined) return {};
   // Every seed has all knobs but these.
   const optional: FixedKnobs = {
-    ...{ fillings: 1, shortage: 'keys', incidents: 1, incident: 'clones' },
+    ...{ fillings: 1, shortage: 'keys', incidents: 1, incident: 'clones', lineBytesPerMs: 1 },
     ...{ troubles: 1, trouble: 'dead node', load: 'light', burstCallers: 1, gateOperations: 1, orderPrograms: 1 },
     ...{ distanceEvents: 1, farMs: 1 },
   };

@@ -34,6 +34,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   requestTimeoutMs: whole(1, MINUTES_MS),
   latencyMs: any(0, 10_000),
   jitterMs: any(0, 10_000),
+  lineBytesPerMs: any(1, MIB),
   diskMs: any(0, 10_000),
   turnMs: any(0, 10_000),
   segmentBytes: whole(4096, 64 * MIB),

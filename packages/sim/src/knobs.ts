@@ -123,6 +123,8 @@ export interface Knobs extends FoundingKnobs, BurstKnobs, OrderKnobs, DistanceKn
   /** One way. */
   readonly latencyMs: number;
   readonly jitterMs: number;
+  /** The rate of each line, in each direction. With it, windows start small, so that frames often wait. Absent: no limit. */
+  readonly lineBytesPerMs?: number;
   readonly diskMs: number;
   readonly turnMs: number;
   readonly segmentBytes: number;
@@ -278,10 +280,10 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
   return {
     ...drawn,
     thinkMs: drawn.thinkMs * (rightsEveryMs > 0 ? RIGHTS_THINK_FACTOR : 1),
-    ...api,
-    ...founding,
+    ...{ ...api, ...founding },
     ...drawMembership(random, size, isSureOfChanges(seed)),
     faults: [...api.faults, ...drawFurtherFaults(seed, hasGossip)],
+    ...drawLines(stream(seed, 'limited lines'), definedOf(fixed)),
     ...definedOf(fixed),
     rightsEveryMs,
   };
@@ -294,6 +296,12 @@ function drawPaces(seed: number, fixed: FixedKnobs): Pick<Knobs, 'quietAfterTick
     quietAfterTicks: Math.round(spread(stream(seed, 'quiet pace'), 1, 100)),
     storeCheckMs: Math.round(spread(stream(seed, 'store checks'), 1000, 8000)),
   };
+}
+
+/** Drawn only if no knob is given, so that saved knobs repeat their runs. */
+function drawLines(random: Random, fixed: Partial<Knobs>): Pick<Knobs, 'lineBytesPerMs'> {
+  const isLimited = Object.keys(fixed).length === 0 && chance(random, 0.2);
+  return isLimited ? { lineBytesPerMs: Math.round(spread(random, 200, 2500)) } : {};
 }
 
 /** Kinds with their own random streams. */

@@ -14,6 +14,7 @@ import { AllRecipes } from './all-recipes.js';
 import { ApiClient } from './api-clients/api-client.js';
 import type { ApiWatch } from './api-clients/api-watch.js';
 import { MirrorProgram } from './api-clients/mirror-program.js';
+import { DataFlow } from './checkers/data-flow.js';
 import { checkStaleness } from './checkers/staleness.js';
 import type { Violation } from './checkers/violation.js';
 import { FailpointCuts } from './faults/failpoint-cuts.js';
@@ -79,6 +80,7 @@ export class Simulation {
   readonly counts = new Tally();
   readonly violations: Violation[] = [];
   readonly checks: InsideChecks;
+  readonly #dataFlow = new DataFlow((message) => this.violate('data flows', message));
   readonly clients: readonly (Client | ApiClient)[];
   readonly watches: readonly (WatchClient | ApiWatch)[];
   readonly expiringKeys: ExpiringKeys;
@@ -337,6 +339,7 @@ export class Simulation {
         this.book.look(machine);
         this.rights.look(machine);
       }
+      this.#dataFlow.look(this.cluster.machines, this.cluster.queue.nowMs);
       this.expiringKeys.look();
       this.cluster.noteFormed();
       this.#lookEvery();

@@ -40,6 +40,8 @@ export interface StartDeps {
   readonly savePace?: SavePace | undefined;
   /** How many operations may run at once. Default: the constants in `admission.ts`. */
   readonly gateLimits?: GateLimits | undefined;
+  /** The smallest window of a connection to a peer. Default: that in `transport-options.ts`. */
+  readonly windowBytesMin?: number | undefined;
   /** Called with the open shards, which it must not change, and the store of users and rights. */
   readonly inspect?: ((loop: ShardLoop, rights: RightsStore) => void) | undefined;
   /** Deliberate faults of the log. @internal */

@@ -32,7 +32,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
   const peers = directory.peers();
   if (peers.size === 0 && sockets === undefined && options.peers.size <= 1) return;
   const { clusterId, epoch, nodeId, incarnation } = data;
-  const { protocolMax = PROTOCOL_MAX } = deps;
+  const { protocolMax = PROTOCOL_MAX, windowBytesMin = TRANSPORT_DEFAULTS.windowBytesMin } = deps;
   const { peerAddress, clientAddress, zone } = membership.peers.self;
   const identity = {
     ...{ clusterId, epoch, nodeId, incarnation, runId, peerAddress, clientAddress, zone, version, protocolMax },
@@ -56,6 +56,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
       ...TRANSPORT_DEFAULTS,
       listen: options.peerAddress,
       peers,
+      windowBytesMin,
       placedSnapshotsMax: PLACED_SNAPSHOTS_MAX,
       peerQueueBytesMax: options.peerQueueBytes,
       connectTimeoutMs: options.connectTimeoutMs,

@@ -6,6 +6,7 @@
  * ticks, so a node never takes its own pause for the peer's silence.
  */
 import type { Connection, NetworkError } from '../env/network.js';
+import { FlowControl, type Line } from './flow-control.js';
 import { encodeFrame, FrameDecoder, FrameType, HANDSHAKE_FRAME_BYTES_MAX } from './frame.js';
 import type { TransportOptions } from './transport-options.js';
 import { DamagedFrameError, ProtocolError, UnknownKindError } from './wire.js';
@@ -88,6 +89,8 @@ const KEEP_ALIVE = encodeFrame(FrameType.keepAlive, new Uint8Array(0));
 
 /** Owns its connection. After `end` or `destroy`, no frame is delivered any more. */
 export class FrameLink {
+  /** Undefined during the handshake, for calls and forwarding, and toward a node of 0.7.0. */
+  flow?: FlowControl;
   readonly #connection: Connection;
   readonly #options: FrameLinkOptions;
   readonly #decoder = new FrameDecoder(HANDSHAKE_FRAME_BYTES_MAX);
@@ -110,7 +113,9 @@ export class FrameLink {
     this.#onGone = onGone;
     connection.setHandler({
       onData: (chunk) => this.#onData(chunk),
-      onDrain: () => this.#handler.onDrain(),
+      onDrain: () => {
+        if (!this.flow?.heldBytes) this.#handler.onDrain();
+      },
       onClose: (error) => this.#onClose(error),
     });
   }
@@ -120,7 +125,7 @@ export class FrameLink {
   }
 
   get queuedBytes(): number {
-    return this.#connection.queuedBytes;
+    return this.#connection.queuedBytes + (this.flow?.heldBytes ?? 0);
   }
 
   get isClosing(): boolean {
@@ -157,6 +162,19 @@ export class FrameLink {
 
   /** Sends one complete frame; do not change the bytes until they are sent. False: wait for `onDrain`. */
   write(frame: Uint8Array): boolean {
+    return this.flow?.write(frame) ?? this.#send(frame);
+  }
+
+  /** Like `write`, but on a full line the frame waits for the window, and `write` overtakes it. */
+  writeInTurn(frame: Uint8Array): boolean {
+    return this.flow?.writeInTurn(frame, 0) ?? this.#send(frame);
+  }
+
+  controlFlow(line: Line): void {
+    this.flow = new FlowControl(line, (frame) => this.#send(frame));
+  }
+
+  #send(frame: Uint8Array): boolean {
     if (this.isClosing) return false;
     this.#hasSent = true;
     this.#counters.sentBytes += frame.length;
@@ -189,7 +207,8 @@ export class FrameLink {
       this.destroy('no data from the peer for too long');
       return;
     }
-    if (!this.#hasSent && this.queuedBytes === 0) this.write(KEEP_ALIVE);
+    this.flow?.tick();
+    if (!this.#hasSent && this.#connection.queuedBytes === 0) this.write(KEEP_ALIVE);
     this.#hasSent = false;
   }
 
@@ -200,6 +219,7 @@ export class FrameLink {
   end(reason: string): void {
     if (this.isClosing) return;
     this.setPaused(false);
+    this.flow?.release(Number.POSITIVE_INFINITY);
     this.#closing = reason;
     this.#ticks = 0;
     this.#connection.end();
@@ -220,8 +240,10 @@ export class FrameLink {
       this.#decoder.push(chunk, (type, body) => {
         this.#counters.receivedFrames += 1;
         this.#hasReceivedFrame = true;
-        // Keep-alives before the end of the handshake are an error, too.
-        if (type !== FrameType.keepAlive || !this.#isOpen) this.#handler.onFrame(type, body);
+        if (this.flow === undefined) return this.#deliver(type, body);
+        const wasHeld = this.flow.heldBytes > 0;
+        this.flow.receive(type, body, this.#decoder.frameBytesMax, this.#deliver);
+        if (wasHeld && this.flow.heldBytes === 0) this.#handler.onDrain();
         return !this.isClosing;
       });
     } catch (error) {
@@ -231,6 +253,12 @@ export class FrameLink {
       this.destroy(isTls ? TLS_AT_ONE_END : reasonOf(error, this.#isOpen && this.#hasReceivedFrame));
     }
   }
+
+  readonly #deliver = (type: number, body: Uint8Array): boolean => {
+    // Keep-alives before the end of the handshake are an error, too.
+    if (type !== FrameType.keepAlive || !this.#isOpen) this.#handler.onFrame(type, body);
+    return !this.isClosing;
+  };
 
   #onClose(error: NetworkError | undefined): void {
     if (this.#isClosed) return;

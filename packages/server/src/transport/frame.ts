@@ -47,6 +47,8 @@ export const FrameType = {
   /** Since version 10. A mark is empty. Its echo has a u32: the microseconds that the mark may have waited. */
   mark: 10,
   echo: 11,
+  /** Since version 10: a u32 lane, and the next bytes of that lane's frames. See flow-control.ts. */
+  part: 12,
   snapshotHeader: 16,
   snapshotChunk: 17,
   snapshotTrailer: 18,
@@ -92,6 +94,11 @@ export class FrameDecoder {
   /** Bytes allocated for incomplete frames. */
   get allocatedBytes(): number {
     return this.#partial.length;
+  }
+
+  /** Whether the input has ended with a complete frame. */
+  get isEmpty(): boolean {
+    return this.#filled === 0;
   }
 
   /** Passes on all complete frames. Throws {@link ProtocolError} on damage; do not use the decoder after that. */

@@ -20,10 +20,10 @@ export const MAGIC = 0x4d52564b;
 
 /** The protocol of 0.7.0, with feature level 8 (feature-protocols.ts). Older nodes are refused. */
 export const PROTOCOL_MIN = 9;
-/** 10: feature level 9, and marks. */
+/** 10: feature level 9, and flow control (flow-control.ts). */
 export const PROTOCOL_MAX = 10;
 
-/** From this version on, the other end echoes marks. */
+/** From this version on, the other end echoes marks and joins parts. */
 export const MARKS_PROTOCOL = 10;
 
 /** The version used by both ends: the highest that both support. */

@@ -42,7 +42,7 @@ export interface PeerPair {
 }
 
 /** What a peer connection needs from its link. */
-export type PeerLink = Pick<FrameLink, 'write' | 'queuedBytes' | 'isClosing' | 'end' | 'destroy'>;
+export type PeerLink = Pick<FrameLink, 'write' | 'queuedBytes' | 'isClosing' | 'end' | 'destroy' | 'flow'>;
 
 /** Dependencies of a peer connection. */
 export interface PeerConnectionDeps {
@@ -57,11 +57,16 @@ export interface PeerConnectionDeps {
    */
   isFormed(): boolean;
   onClosed(reason: string): void;
-  /** A mark or an echo has arrived. */
-  onMark?(type: number, body: Uint8Array): void;
 }
 
-/** From the end of the handshake to the loss of the link. What cannot be queued is refused at once. */
+/**
+ * From the end of the handshake to the loss of the link. What cannot be queued is refused at once.
+ *
+ * On a full line, appends, forwarded requests and side messages wait in the lane of their shard, and keep their order.
+ * Raft's other messages and answers overtake them, and nothing overtakes those. So the answer to a forwarded request
+ * still comes before its entry. A heartbeat commits only what its receiver has acknowledged, so it needs no earlier
+ * append. An empty append does: the follower would reject it, and the leader would send everything again.
+ */
 export class PeerConnection implements FrameLinkHandler {
   readonly pair: PeerPair;
   readonly #deps: PeerConnectionDeps;
@@ -97,14 +102,15 @@ export class PeerConnection implements FrameLinkHandler {
       if (at >= 0) writeMessage(queue.frame, writeHex(queue.frame, at, this.pair.ownIncarnation), shard, message);
       return at >= 0;
     }
-    const at = queue.reserve(RecordKind.message, bytes, isControl);
+    const lane = isControl && message.type !== 'MsgApp' ? undefined : shard;
+    const at = queue.reserve(RecordKind.message, bytes, isControl, lane);
     if (at >= 0) writeMessage(queue.frame, at, shard, message);
     return at >= 0;
   }
 
   /** Queues a forwarded request; false if the queue is full. Priority commands can use the reserve. */
   forward(shard: number, requestId: number, commands: readonly Uint8Array[]): boolean {
-    const at = this.#sendQueue.reserve(RecordKind.forward, forwardBytes(commands), commands.every(isPriority));
+    const at = this.#sendQueue.reserve(RecordKind.forward, forwardBytes(commands), commands.every(isPriority), shard);
     if (at >= 0) writeForward(this.#sendQueue.frame, at, shard, requestId, commands);
     return at >= 0;
   }
@@ -122,7 +128,7 @@ export class PeerConnection implements FrameLinkHandler {
   /** The message is dropped if the queue is full. */
   notify<Kind extends SideKind>(shard: number, kind: Kind, message: SideMessages[Kind]): void {
     const { bytes, write } = sideEncoders[kind];
-    const at = this.#sendQueue.reserve(RecordKind[kind], bytes(message), true);
+    const at = this.#sendQueue.reserve(RecordKind[kind], bytes(message), true, shard);
     if (at >= 0) write(this.#sendQueue.frame, at, shard, message);
   }
 
@@ -140,7 +146,6 @@ export class PeerConnection implements FrameLinkHandler {
   }
 
   onFrame(type: number, body: Uint8Array): void {
-    if (type === FrameType.mark || type === FrameType.echo) return this.#deps.onMark?.(type, body);
     if (type !== FrameType.batch) throw new UnknownKindError(`frame type ${type}`);
     const reader = new ByteReader(body);
     while (reader.left > 0) {

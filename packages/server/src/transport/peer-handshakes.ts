@@ -3,7 +3,7 @@ import type { Log } from '../env/env.js';
 import type { AdmittedRuns } from './admitted-runs.js';
 import type { FrameLink } from './frame-link.js';
 import type { HandshakeRole } from './handshake.js';
-import { type Hello, PASSING_REASONS, type Refusal } from './handshake-codec.js';
+import { MARKS_PROTOCOL, protocolOf, type Hello, PASSING_REASONS, type Refusal } from './handshake-codec.js';
 import { judgeHello } from './handshake-rules.js';
 import { Handshaker } from './handshaker.js';
 import type { Peer } from './peer.js';
@@ -27,8 +27,8 @@ export interface PeerHandshakesDeps {
   onRefusedBy: TransportHandler['onRefusedBy'];
   /** A peer that has to wait for a connection from this node has made one itself. */
   onKnock(nodeId: number): void;
-  /** The logged refusals of a peer, and why it is not connected. */
-  peerOf(id: number): Pick<Peer, 'loggedRefusals' | 'obstacle' | 'isTooOld'> | undefined;
+  /** The logged refusals of a peer, why it is not connected, and the line to it. */
+  peerOf(id: number): Pick<Peer, 'loggedRefusals' | 'obstacle' | 'isTooOld' | 'line'> | undefined;
 }
 
 /** The result: exactly one of these is called. */
@@ -77,6 +77,10 @@ export class PeerHandshakes {
     const result = {
       onEstablished: (_: FrameLink, peer: Hello) => {
         this.#confirm(link, peer.nodeId);
+        // A node stops reading forwarded requests while its answers wait, so it would never read the echoes for those.
+        const isForwarding = (role.kind === 'dialer' ? role : peer).purpose === 'forwarding';
+        const line = isForwarding ? undefined : this.#deps.peerOf(peer.nodeId)?.line;
+        if (line !== undefined && protocolOf(deps.identity, peer) >= MARKS_PROTOCOL) link.controlFlow(line);
         greeting.onEstablished(link, peer);
       },
       onRefusal: (refusal: Refusal, by: 'us' | 'peer', nodeId: number | undefined) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
+import { FRAME_HEADER_BYTES, FrameType } from './frame.js';
 import { PROTOCOL_MAX } from './handshake-codec.js';
 import { INTERLEAVED_WRITES_MIN, FRAME_WAIT_MS } from './shared-frames.js';
 import { at, Cluster, turn } from './testing/cluster.js';
@@ -40,8 +41,8 @@ test('three nodes connect, each pair with one connection, and report their clien
   }
 });
 
-test('messages arrive in order and complete, on their shard, including heartbeats and votes', async () => {
-  const cluster = new Cluster(2);
+test('within the window, messages arrive in order and complete, on their shard, including heartbeats and votes', async () => {
+  const cluster = new Cluster(2, { windowBytesMin: 1024 * 1024 });
   const [one, two] = (await cluster.startAll()) as [TestNode, TestNode];
   const sent: Message[] = [];
   for (let index = 0; index < 20; index += 1) {
@@ -56,7 +57,7 @@ test('messages arrive in order and complete, on their shard, including heartbeat
   );
 });
 
-test('everything sent in a turn, for any number of shards, is one write per peer', async () => {
+test('everything sent in a turn, for any number of shards, is one write per peer, beside a mark', async () => {
   const cluster = new Cluster(2);
   const writes: number[] = [];
   const host = cluster.network.host('n1');
@@ -66,7 +67,7 @@ test('everything sent in a turn, for any number of shards, is one write per peer
       const connection = await host.connect(...args);
       const write = connection.write.bind(connection);
       connection.write = (bytes) => {
-        writes.push(bytes.length);
+        if (bytes[FRAME_HEADER_BYTES - 1] !== FrameType.mark) writes.push(bytes.length);
         return write(bytes);
       };
       return connection;
@@ -200,7 +201,8 @@ test('a peer that reads nothing costs no more than its queue; control messages a
   cluster.network.heal();
   await cluster.pass(50);
   assert.equal(two.handler.messages.length, sent + 1);
-  assert.ok(two.handler.messages.slice(0, sent).every(({ message }, n) => message.index === n));
+  const appends = two.handler.messages.filter(({ message }) => message.type === 'MsgApp');
+  assert.ok(appends.length === sent && appends.every(({ message }, n) => message.index === n));
   assert.equal(one.transport.countersOf(2)?.queuedBytes, 0);
 });
 

@@ -70,7 +70,7 @@ export class PeerTransport implements Transport {
   readonly #peers = new Map<number, Peer>();
   readonly #links: LinkSet;
   readonly #peerListener: PeerListener;
-  readonly #lag: LoopLag;
+  readonly #lag = new LoopLag();
   #dirty = new Set<Peer>();
   readonly #flush = () => this.flush();
   /** The peers to put into `#peers` once there is a handler. */
@@ -89,7 +89,6 @@ export class PeerTransport implements Transport {
     this.#options = options;
     const { env, identity, identities, onCall } = deps;
     this.#links = new LinkSet(env.clock, options);
-    this.#lag = new LoopLag(env.clock);
     this.#runs = new AdmittedRuns({
       clock: env.clock,
       finder: deps.finder,
@@ -315,7 +314,7 @@ export class PeerTransport implements Transport {
 
   #tick(): void {
     this.#handshakes.tick();
-    if (this.#peers.size > 0) this.#lag.measure();
+    if (this.#peers.size > 0) this.#lag.measure(this.#deps.env.clock);
     for (const peer of this.#peers.values()) peer.tick();
   }
 

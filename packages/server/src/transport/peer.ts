@@ -1,21 +1,16 @@
 /** One other node of the cluster: its connection, if there is one, and what is known about it. */
-import { writeU32 } from '@kvorum/core/base/bytes.js';
 import type { Clock, Random } from '../env/env.js';
 import type { Address, Connection, Network } from '../env/network.js';
 import { Dialer } from './dialer.js';
-import { encodeFrame, FRAME_BYTES_MAX, FrameType } from './frame.js';
+import type { Line } from './flow-control.js';
+import { FRAME_BYTES_MAX } from './frame.js';
 import type { ByteCounters, FrameLink } from './frame-link.js';
-import { type Hello, MARKS_PROTOCOL, protocolOf } from './handshake-codec.js';
+import type { Hello } from './handshake-codec.js';
 import { PeerConnection, type PeerLink } from './peer-connection.js';
-import { type LoopLag, RoundTrips, SAMPLE_MS } from './round-trips.js';
+import { type LoopLag, RoundTrips } from './round-trips.js';
 import { SharedFrames } from './shared-frames.js';
 import type { Identity, Introduction, TransportHandler } from './transport.js';
 import type { TransportOptions } from './transport-options.js';
-import { ByteReader } from './wire.js';
-
-const MARK = encodeFrame(FrameType.mark, new Uint8Array(0));
-/** More traffic than 2 Mbit/s may fill a line. */
-const QUIET_BYTES_PER_MS_MAX = 250;
 
 /** Metrics of a peer; counters only grow. */
 export interface PeerCounters extends ByteCounters {
@@ -64,6 +59,7 @@ export class Peer {
   lastHost: string | undefined;
   readonly frames: SharedFrames;
   readonly roundTrips = new RoundTrips();
+  readonly line: Line;
   readonly #deps: PeerDeps;
   readonly #identity: Identity;
   readonly #options: PeerOptions;
@@ -71,13 +67,13 @@ export class Peer {
   #connection: PeerConnection | undefined;
   #introduction: Introduction | undefined;
   #ticksAlone = 0;
-  #mark = { atMs: 0, bytes: 0, isQuiet: true, isOpen: false };
 
   constructor(deps: PeerDeps, id: number, address: Address | undefined, identity: Identity, options: PeerOptions) {
     this.id = id;
     this.#deps = deps;
     this.#identity = identity;
     this.#options = options;
+    this.line = { ...deps, roundTrips: this.roundTrips, windowBytesMin: options.windowBytesMin };
     this.frames = new SharedFrames(deps.clock, () => this.flush());
     const dialerDeps = {
       clock: deps.clock,
@@ -145,7 +141,8 @@ export class Peer {
    * reason from the refusal.
    */
   tick(): void {
-    this.#sendMark();
+    const { sentBytes, receivedBytes } = this.counters;
+    this.roundTrips.measure(this.#connection?.link.flow, this.#deps.clock.nowMs(), sentBytes + receivedBytes);
     this.#ticksAlone = this.isDialedByUs || this.#connection !== undefined ? 0 : this.#ticksAlone + 1;
     if (this.#ticksAlone * this.#options.keepAliveMs < this.#options.knockMs) return;
     this.#ticksAlone = 0;
@@ -175,14 +172,12 @@ export class Peer {
         handler: this.#deps.handler,
         isFormed: () => this.#deps.isFormed(),
         onClosed: (reason) => this.#onClosed(connection, reason),
-        onMark: (type, body) => this.#onMark(link, type, body),
       },
       pair,
       this.#options.peerQueueBytesMax,
     );
     link.open(connection, FRAME_BYTES_MAX, this.counters);
     this.#connection = connection;
-    this.#mark.isOpen = false;
     this.lastHost = link.remote.slice(0, link.remote.lastIndexOf(':'));
     this.met(hello);
     this.loggedRefusals.clear();
@@ -215,33 +210,6 @@ export class Peer {
   leave(): void {
     this.close();
     this.#drop('the other node is no longer a member', (link) => link.end('the other node is no longer a member'));
-  }
-
-  /** The mark and its echo each take the place of a keep-alive. */
-  #sendMark(): void {
-    const link = this.#connection?.link;
-    if (link === undefined || this.#introduction === undefined || this.#mark.isOpen) return;
-    if (protocolOf(this.#identity, this.#introduction) < MARKS_PROTOCOL) return;
-    const atMs = this.#deps.clock.nowMs();
-    const passedMs = atMs - this.#mark.atMs;
-    if (this.roundTrips.isFull && passedMs < SAMPLE_MS - this.#options.keepAliveMs / 2) return;
-    const bytes = this.counters.sentBytes + this.counters.receivedBytes;
-    const isQuiet = bytes - this.#mark.bytes < passedMs * QUIET_BYTES_PER_MS_MAX;
-    this.#mark = { atMs, bytes, isQuiet, isOpen: true };
-    link.write(MARK);
-  }
-
-  #onMark(link: FrameLink, type: number, body: Uint8Array): void {
-    const { clock, lag } = this.#deps;
-    if (type === FrameType.mark) {
-      const echo = new Uint8Array(4);
-      writeU32(echo, 0, Math.min(0xffff_ffff, Math.round(lag.ms * 1000)));
-      link.write(encodeFrame(FrameType.echo, echo));
-      return;
-    }
-    const lagMs = lag.ms + new ByteReader(body).u32() / 1000;
-    this.roundTrips.add(clock.nowMs() - this.#mark.atMs, this.#mark.isQuiet ? lagMs : Number.POSITIVE_INFINITY);
-    this.#mark.isOpen = false;
   }
 
   #drop(reason: string, hangUp = (link: PeerLink) => link.destroy(reason)): void {

@@ -29,10 +29,10 @@ test('both nodes measure their round trip, follow a change, and keep it while th
   await cluster.pass(1500);
   assert.deepEqual(both(), [20, 20]);
   cluster.network.delayMs = 70;
-  await cluster.pass((SAMPLES_MAX + 1) * SAMPLE_MS);
+  await cluster.pass((SAMPLES_MAX + 2) * SAMPLE_MS);
   assert.deepEqual(both(), [140, 140]);
   cluster.network.delayMs = 20;
-  await cluster.pass(SAMPLE_MS + 100);
+  await cluster.pass(SAMPLE_MS + 500);
   assert.deepEqual(both(), [40, 40]);
   await cluster.kill(2, two);
   assert.equal(one.transport.roundTripMs(2), 40);

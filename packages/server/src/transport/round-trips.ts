@@ -4,35 +4,43 @@
  * undisturbed samples can raise it.
  */
 import type { Clock } from '../env/env.js';
+import type { FlowControl } from './flow-control.js';
 
-/** The pause between two samples, once the window is full. Until then, each tick takes one. */
-export const SAMPLE_MS = 2000;
+/** Once the window is full, every fifth tick takes a sample. Until then, each tick takes one. */
+export const SAMPLE_MS = 1800;
 /** The window has this many samples, so a longer way shows after 16 s. */
 export const SAMPLES_MAX = 8;
 /** Fewer samples give no result, because the first ones are taken while a node starts. */
 const SAMPLES_MIN = 3;
 /** The loops of both ends may add this much to a sample, or a quarter of it. */
 const LAG_MS_MAX = 2;
+/** More traffic than 2 Mbit/s may fill a line. */
+const QUIET_BYTES_PER_MS_MAX = 250;
 
 /** One per peer. It outlasts connections. */
 export class RoundTrips {
+  smallestMs: number | undefined;
   readonly #samples: number[] = [];
-  #smallestMs: number | undefined;
+  #last = { atMs: 0, bytes: 0 };
 
-  get smallestMs(): number | undefined {
-    return this.#smallestMs;
-  }
-
-  get isFull(): boolean {
-    return this.#samples.length === SAMPLES_MAX;
+  /**
+   * Takes a sample if one is due. The mark and its echo each take the place of a keep-alive.
+   * @param bytes all traffic with the peer so far
+   */
+  measure(flow: Pick<FlowControl, 'sample'> | undefined, atMs: number, bytes: number): void {
+    const passedMs = atMs - this.#last.atMs;
+    if (this.#samples.length === SAMPLES_MAX && passedMs < SAMPLE_MS) return;
+    const isQuiet = bytes - this.#last.bytes < passedMs * QUIET_BYTES_PER_MS_MAX;
+    this.#last = { atMs, bytes };
+    flow?.sample((sampleMs, lagMs) => this.add(sampleMs, isQuiet ? lagMs : Number.POSITIVE_INFINITY));
   }
 
   /** @param lagMs how much of the sample may be waiting instead of distance; infinite on a full line */
   add(sampleMs: number, lagMs: number): void {
     const isDisturbed = lagMs > Math.max(LAG_MS_MAX, sampleMs / 4);
-    if (isDisturbed && sampleMs > (this.#smallestMs ?? LAG_MS_MAX)) return;
-    if (this.isFull) this.#samples.shift();
-    if (this.#samples.push(sampleMs) >= SAMPLES_MIN) this.#smallestMs = Math.min(...this.#samples);
+    if (isDisturbed && sampleMs > (this.smallestMs ?? LAG_MS_MAX)) return;
+    if (this.#samples.length === SAMPLES_MAX) this.#samples.shift();
+    if (this.#samples.push(sampleMs) >= SAMPLES_MIN) this.smallestMs = Math.min(...this.#samples);
   }
 }
 
@@ -40,20 +48,12 @@ export class RoundTrips {
 export class LoopLag {
   /** The length of a recent turn. It halves with each shorter one, so that a single short turn hides no overload. */
   ms = 0;
-  readonly #clock: Pick<Clock, 'nowMs' | 'defer'>;
-
-  constructor(clock: Pick<Clock, 'nowMs' | 'defer'>) {
-    this.#clock = clock;
-  }
 
   /** Times the next whole turn. It sets no timer, which would wake an idle process once more. */
-  measure(): void {
-    const clock = this.#clock;
+  measure(clock: Pick<Clock, 'nowMs' | 'defer'>): void {
     clock.defer(() => {
       const startMs = clock.nowMs();
-      clock.defer(() => {
-        this.ms = Math.max(this.ms / 2, clock.nowMs() - startMs);
-      });
+      clock.defer(() => (this.ms = Math.max(this.ms / 2, clock.nowMs() - startMs)));
     });
   }
 }

@@ -57,7 +57,7 @@ export class SnapshotStreamSender implements FrameLinkHandler {
       if (!this.#isOver) {
         const trailer = { chunks: this.#chunks, bytes: this.#bytes, crc: this.#crc };
         this.#isTrailerSent = true;
-        this.#link.write(encodeSnapshotTrailer(trailer));
+        this.#link.writeInTurn(encodeSnapshotTrailer(trailer));
       }
       while (!this.#isOver) await this.#change();
     } catch (cause) {
@@ -110,7 +110,7 @@ export class SnapshotStreamSender implements FrameLinkHandler {
   #send(bytes: Uint8Array): void {
     const used = this.#link.queuedBytes === 0 ? this.#frame : undefined;
     this.#frame = encodeSnapshotChunk(this.#chunks, bytes, used);
-    this.#isBlocked = !this.#link.write(this.#frame);
+    this.#isBlocked = !this.#link.writeInTurn(this.#frame);
     this.#chunks += 1;
     this.#bytes += bytes.length;
     this.#crc = crc32(bytes, this.#crc);

@@ -245,7 +245,7 @@ test('a flipped bit, or a missing chunk, fails on both sides', async () => {
       if (frame.length > 10_000) left -= 1;
       return left === 0 && frame.length > 10_000 ? fault(frame) : frame;
     };
-    const [one, two] = await pair({}, damage);
+    const [one, two] = await pair({ windowBytesMin: 1024 * 1024 }, damage);
     let failure: unknown;
     two.handler.snapshotReader = async (incoming) => {
       await collect(incoming).catch((error: unknown) => (failure = error));

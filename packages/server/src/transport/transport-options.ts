@@ -14,6 +14,8 @@ export interface TransportOptions {
    * Size of the queue to one peer; above it Raft messages are dropped and forwarded requests refused. 1 MiB to 4 GiB.
    */
   readonly peerQueueBytesMax: number;
+  /** A connection may always have this many bytes on their way (flow-control.ts). */
+  readonly windowBytesMin: number;
   /** Time limit for a connection attempt. */
   readonly connectTimeoutMs: number;
   /** A side that has sent nothing for this time sends a keep-alive; also the unit in which silence is counted. */
@@ -40,6 +42,7 @@ export interface TransportOptions {
 /** Defaults of everything except the addresses. */
 export const TRANSPORT_DEFAULTS: Omit<TransportOptions, 'listen' | 'peers'> = {
   peerQueueBytesMax: 64 * 1024 * 1024,
+  windowBytesMin: 32 * 1024,
   connectTimeoutMs: 1000,
   keepAliveMs: 400,
   idleTimeoutMs: 3000,

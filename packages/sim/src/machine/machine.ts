@@ -213,6 +213,7 @@ export class Machine {
       checkPace,
       savePace: this.#deps.knobs.storeCheckMs === 0 ? undefined : savePace,
       gateLimits: gateLimitsOf(this.#deps.knobs),
+      windowBytesMin: this.#deps.knobs.lineBytesPerMs === undefined ? undefined : 256,
       probe: noProbe,
       comparison: { entries: this.#deps.knobs.compareEntries, ms: this.#deps.knobs.compareMs },
       quietAfterTicks: this.#deps.knobs.quietAfterTicks,

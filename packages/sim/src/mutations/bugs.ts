@@ -33,6 +33,16 @@ export const bugs = {
   ...raftBugs,
   ...indexBugs,
   ...timeBugs,
+  onlyHeartbeatsPass: {
+    story: 'frames that wait for a full line never leave, while heartbeats overtake them',
+    changes: [
+      {
+        file: 'server/src/transport/flow-control.ts',
+        find: 'let parts = 0;',
+        replace: 'if (planted) return; let parts = 0;',
+      },
+    ],
+  },
   ackBeforeSync: {
     story: 'acknowledged before fsync',
     changes: [

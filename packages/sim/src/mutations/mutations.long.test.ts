@@ -49,6 +49,12 @@ test('whole clusters find planted bugs', async () => {
   }
 });
 
+test('a leader that stays although its entries reach nobody is found', async () => {
+  const fixed = knobsFor('onlyHeartbeatsPass');
+  const { violations } = await withBug('onlyHeartbeatsPass', () => runSeed(1, { fixed }));
+  assert.equal(violations[0]?.checker, 'data flows');
+});
+
 test('a node that cuts damaged entries away is found when they are needed', async () => {
   const named: string[] = [];
   await withBug('damageInMiddleCut', async () => {

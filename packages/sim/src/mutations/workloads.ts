@@ -250,6 +250,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   },
   // A request must be late while its client learns of a split, and no write in between may acknowledge it.
   childOpensNewSession: { orderPrograms: 12, shards: 1, rightsEveryMs: 0, faults: [], faultsMs: 6000, thinkMs: 500 },
+  onlyHeartbeatsPass: { ...three, lineBytesPerMs: 500, valueBytesMax: 100_000, faults: ['clockJump'] },
   refusedCallRuns: burstKnobs,
   waitingBatchReversed: burstKnobs,
   // A holder must pause while the answer to a keep-alive is on its way, and read it before its timers run.

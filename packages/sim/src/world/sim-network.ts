@@ -1,8 +1,9 @@
 /**
- * Timing of the simulated network: latency with jitter per link, slow links, chunks split anywhere, datagrams lost and
+ * Timing of the simulated network: latency with jitter per link, slow links, limited rates, chunks split anywhere, datagrams lost and
  * repeated.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import { LimitedLines } from '@kvorum/server/internal/env/testing/limited-lines.js';
 import type { NetworkTiming } from '@kvorum/server/internal/env/testing/memory-network.js';
 import { chance, integerIn } from './chance.js';
 import type { EventQueue } from './event-queue.js';
@@ -15,6 +16,7 @@ export interface NetworkWeather {
   readonly jitterMs: number;
   /** Added to each round trip between a far host and another one. */
   readonly farMs?: number;
+  readonly lineBytesPerMs?: number;
   readonly splitProbability: number;
   readonly datagramLoss: number;
   readonly datagramDoubling: number;
@@ -29,8 +31,11 @@ export class SimTiming implements NetworkTiming {
   readonly slow = new Map<string, number>();
   /** Hosts in a second region. Unlike a slow link, that is no fault, and does not heal. */
   readonly farHosts = new Set<string>();
+  /** Bytes per millisecond by `from to`, in place of the knob. */
+  readonly rates = new Map<string, number>();
   splits = 0;
   spikes = 0;
+  readonly #lines = new LimitedLines();
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #inputOf: InputOf;
@@ -43,7 +48,7 @@ export class SimTiming implements NetworkTiming {
     this.#weather = weather;
   }
 
-  after(from: string, to: string, run: () => void): void {
+  after(from: string, to: string, run: () => void, bytes = 0): void {
     const { latencyMs, jitterMs } = this.#weather;
     let ms = latencyMs + this.#random.float() * jitterMs;
     if (chance(this.#random, SPIKE_PROBABILITY)) {
@@ -52,6 +57,8 @@ export class SimTiming implements NetworkTiming {
     }
     ms += this.slow.get(`${from} ${to}`) ?? 0;
     if (this.farHosts.has(from) !== this.farHosts.has(to)) ms += (this.#weather.farMs ?? 0) / 2;
+    const rate = this.rates.get(`${from} ${to}`) ?? this.#weather.lineBytesPerMs;
+    if (rate !== undefined) ms += this.#lines.send(`${from} ${to}`, this.#queue.nowMs, bytes, rate);
     this.#queue.after(ms, () => {
       const input = this.#inputOf(to);
       // Without a process, the operating system answers: it refuses or resets the connection.

@@ -13,6 +13,7 @@ import {
   type Network,
   NetworkError,
 } from '../network.js';
+import { LimitedLines } from './limited-lines.js';
 import { MemoryDatagrams } from './memory-datagrams.js';
 
 /** Bytes that can wait in a stream before `write` returns false. */
@@ -22,8 +23,8 @@ const FIRST_FREE_PORT = 40_000;
 
 /** The timing between hosts; a simulator has its own. `run` belongs to its host, which may be slow to run it. */
 export interface NetworkTiming {
-  /** Calls `run` at host `to` when data that leaves host `from` now arrives. */
-  after(from: string, to: string, run: () => void): void;
+  /** Calls `run` at host `to` when data that leaves host `from` now arrives. `bytes` are those of a stream. */
+  after(from: string, to: string, run: () => void, bytes?: number): void;
   /** Calls `run` at a host after some time. */
   later(host: string, delayMs: number, run: () => void): void;
   /** How many of the arrived bytes are delivered at once, ≥ 1. */
@@ -32,10 +33,14 @@ export interface NetworkTiming {
   datagramCopies(from: string, to: string): number;
 }
 
+type TimingClock = Pick<Clock, 'setTimer' | 'defer' | 'nowMs'>;
+
 /** All hosts of one test. */
 export class MemoryNetwork {
   /** One-way delay of data and connection attempts, without another timing. */
   delayMs = 0;
+  /** The rate of the streams from one host to another, without another timing. */
+  bytesPerMs = Number.POSITIVE_INFINITY;
   /** How often each datagram arrives, without another timing. */
   datagramCopies: (from: string, to: string) => number = () => 1;
   readonly #timing: NetworkTiming;
@@ -45,7 +50,7 @@ export class MemoryNetwork {
   readonly #datagrams: MemoryDatagrams;
   #nextPort = FIRST_FREE_PORT;
 
-  constructor(timing: Pick<Clock, 'setTimer' | 'defer'> | NetworkTiming) {
+  constructor(timing: TimingClock | NetworkTiming) {
     this.#timing = 'after' in timing ? timing : this.#clockTiming(timing);
     this.#datagrams = new MemoryDatagrams({
       timing: this.#timing,
@@ -161,11 +166,13 @@ export class MemoryNetwork {
     };
   }
 
-  #clockTiming(clock: Pick<Clock, 'setTimer' | 'defer'>): NetworkTiming {
+  #clockTiming(clock: TimingClock): NetworkTiming {
+    const lines = new LimitedLines();
     return {
-      after: (_from, _to, run) => {
-        if (this.delayMs === 0) clock.defer(run);
-        else clock.setTimer(this.delayMs, run);
+      after: (from, to, run, bytes = 0) => {
+        const delayMs = this.delayMs + lines.send(`${from} ${to}`, clock.nowMs(), bytes, this.bytesPerMs);
+        if (delayMs === 0) clock.defer(run);
+        else clock.setTimer(delayMs, run);
       },
       later: (_host, delayMs, run) => {
         clock.setTimer(delayMs, run);
@@ -277,10 +284,13 @@ export class MemoryConnection implements Connection {
   #send(bytes: Uint8Array | 'end'): void {
     const parcel: Parcel = { bytes, hasArrived: false };
     this.#queue.push(parcel);
-    this.#after(() => {
-      parcel.hasArrived = true;
-      this.#deliver();
-    });
+    this.#after(
+      () => {
+        parcel.hasArrived = true;
+        this.#deliver();
+      },
+      bytes === 'end' ? 0 : bytes.length,
+    );
   }
 
   #notifyReset(): void {
@@ -290,8 +300,8 @@ export class MemoryConnection implements Connection {
   }
 
   /** Runs at the other end. */
-  #after(run: () => void): void {
-    this.#around.timing.after(this.local, this.remote.host, run);
+  #after(run: () => void, bytes = 0): void {
+    this.#around.timing.after(this.local, this.remote.host, run, bytes);
   }
 
   /** Runs at the other end: parcels arrive in order, whatever their delays. */
