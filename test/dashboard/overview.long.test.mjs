@@ -272,3 +272,13 @@ test('the page on the ops port does not move to the client port of another node'
   assert.equal(new URL(page.url()).host, opsAddress);
   assert.equal(await page.getByRole('link', { name: 'Open another node' }).count(), 0);
 });
+
+test('a card shows the round trips of its node, and stays short in a large cluster', { skip }, async (t) => {
+  const { page, health } = await openThreeNodes(t);
+  const row = page.locator('#node-1 dl div', { hasText: 'Round trips' }).locator('dd');
+  health.nodes[0].roundTripsMs = { 2: 0.31234, 3: 150.26 };
+  await row.waitFor();
+  assert.equal(await row.innerText(), '0.31 ms to node 2\n150 ms to node 3');
+  health.nodes[1].roundTripsMs = Object.fromEntries(Array.from({ length: 29 }, (_, at) => [at + 3, 1 + at]));
+  await page.locator('#node-2').getByText('1 ms to 29 ms', { exact: true }).waitFor();
+});

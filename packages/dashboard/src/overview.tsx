@@ -110,10 +110,12 @@ function Health({ cluster }: Pick<Props, 'cluster'>): JSX.Element {
   );
 }
 
+/** Of more than two peers, only the range fits on a card. */
 function roundTrips(times: Readonly<Record<number, number>>): string {
-  return Object.entries(times)
-    .map(([nodeId, ms]) => `${milliseconds(ms)} to node ${nodeId}`)
-    .join(', ');
+  const all = Object.entries(times);
+  if (all.length <= 2) return all.map(([nodeId, ms]) => `${milliseconds(ms)} to node ${nodeId}`).join('\n');
+  const values = Object.values(times);
+  return `${milliseconds(Math.min(...values))} to ${milliseconds(Math.max(...values))}`;
 }
 
 interface CardProps {
