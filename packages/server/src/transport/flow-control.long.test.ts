@@ -6,6 +6,7 @@ import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import * as fc from 'fast-check';
 import { FlowControl, WINDOW_MS } from './flow-control.js';
 import { FrameType } from './frame.js';
+import { RoundTrips } from './round-trips.js';
 import { CONTROL_RESERVE_BYTES } from './send-queue.js';
 import { Cluster } from './testing/cluster.js';
 import { identityOf } from './testing/rig.js';
@@ -137,7 +138,7 @@ test('shards that fill the queue do not shut out the small writes of another one
 });
 
 test('a short echo or part, and an echo without a mark, are errors of the protocol', () => {
-  const shared = { clock: { nowMs: () => 0 }, lag: { ms: 0 }, roundTrips: { smallestMs: 0 }, windowBytesMin: 1024 };
+  const shared = { clock: { nowMs: () => 0 }, lag: { ms: 0 }, roundTrips: new RoundTrips(), windowBytesMin: 1024 };
   const flow = new FlowControl(shared, () => true);
   for (const [type, bytes] of [
     [FrameType.echo, 3],

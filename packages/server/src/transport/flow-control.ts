@@ -28,7 +28,7 @@ const MARK = encodeFrame(FrameType.mark, new Uint8Array(0));
 export interface Line {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly lag: Pick<LoopLag, 'ms'>;
-  readonly roundTrips: Pick<RoundTrips, 'smallestMs'>;
+  readonly roundTrips: Pick<RoundTrips, 'smallestMs' | 'quickestMs'>;
   readonly windowBytesMin: number;
 }
 
@@ -98,9 +98,9 @@ export class FlowControl {
     }
   }
 
-  /** Measures a round trip, unless a mark is on its way. */
-  sample(onEcho: OnEcho): void {
-    if (this.#marks.length === 0) this.#mark(0, onEcho);
+  /** Measures a round trip, unless an earlier sample is on its way: one pause would lengthen them all. */
+  sample(onEcho?: OnEcho): void {
+    if (this.#marks.every((mark) => mark.onEcho === undefined)) this.#mark(0, onEcho);
   }
 
   tick(): void {
@@ -129,6 +129,7 @@ export class FlowControl {
     if (mark === undefined) throw new ProtocolError('an echo without a mark');
     const { clock, roundTrips, windowBytesMin } = this.#line;
     const tookMs = clock.nowMs() - mark.atMs;
+    roundTrips.quickestMs = Math.min(roundTrips.quickestMs, tookMs);
     const windowMs = Math.max(WINDOW_MS, 2 * ((roundTrips.smallestMs ?? 0) + lagMs));
     // The line delivers at least this much. The added bytes let links that share a full line even out.
     const bytes = (mark.bytes * windowMs) / Math.max(1, tookMs) + windowBytesMin;

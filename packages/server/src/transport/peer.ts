@@ -177,6 +177,7 @@ export class Peer {
       this.#options.peerQueueBytesMax,
     );
     link.open(connection, FRAME_BYTES_MAX, this.counters);
+    link.flow?.sample();
     this.#connection = connection;
     this.lastHost = link.remote.slice(0, link.remote.lastIndexOf(':'));
     this.met(hello);

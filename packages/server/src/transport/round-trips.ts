@@ -1,7 +1,10 @@
 /**
  * The distance to a peer, from the times that marks take to come back. A sample is never shorter than the true round
  * trip, but a busy event loop or a full line makes it longer. So any sample can lower the result, and only a window of
- * undisturbed samples can raise it.
+ * undisturbed samples can raise it. They must also be steady, or the result would rise and fall with jitter.
+ *
+ * A line may never be quiet. Its first result then comes from the quickest echo so far, because a connection begins
+ * with a mark, ahead of the data that may fill the line.
  */
 import type { Clock } from '../env/env.js';
 import type { FlowControl } from './flow-control.js';
@@ -14,12 +17,16 @@ export const SAMPLES_MAX = 8;
 const SAMPLES_MIN = 3;
 /** The loops of both ends may add this much to a sample, or a quarter of it. */
 const LAG_MS_MAX = 2;
+/** The result rises only by more than this many times the spread of the samples. */
+const SPREADS = 4;
 /** More traffic than 2 Mbit/s may fill a line. */
 const QUIET_BYTES_PER_MS_MAX = 250;
 
 /** One per peer. It outlasts connections. */
 export class RoundTrips {
   smallestMs: number | undefined;
+  /** Of all marks on all connections to the peer. */
+  quickestMs = Number.POSITIVE_INFINITY;
   readonly #samples: number[] = [];
   #last = { atMs: 0, bytes: 0 };
 
@@ -32,7 +39,10 @@ export class RoundTrips {
     if (this.#samples.length === SAMPLES_MAX && passedMs < SAMPLE_MS) return;
     const isQuiet = bytes - this.#last.bytes < passedMs * QUIET_BYTES_PER_MS_MAX;
     this.#last = { atMs, bytes };
-    flow?.sample((sampleMs, lagMs) => this.add(sampleMs, isQuiet ? lagMs : Number.POSITIVE_INFINITY));
+    flow?.sample((sampleMs, lagMs) => {
+      if (this.smallestMs === undefined) this.add(this.quickestMs, lagMs);
+      else this.add(sampleMs, isQuiet ? lagMs : Number.POSITIVE_INFINITY);
+    });
   }
 
   /** @param lagMs how much of the sample may be waiting instead of distance; infinite on a full line */
@@ -40,7 +50,13 @@ export class RoundTrips {
     const isDisturbed = lagMs > Math.max(LAG_MS_MAX, sampleMs / 4);
     if (isDisturbed && sampleMs > (this.smallestMs ?? LAG_MS_MAX)) return;
     if (this.#samples.length === SAMPLES_MAX) this.#samples.shift();
-    if (this.#samples.push(sampleMs) >= SAMPLES_MIN) this.smallestMs = Math.min(...this.#samples);
+    if (this.#samples.push(sampleMs) < SAMPLES_MIN) return;
+    const times = this.#samples.toSorted((a, b) => a - b);
+    const leastMs = Math.min(...times);
+    // The slowest quarter is left out, because a lost packet is no jitter.
+    const spreadMs = (times[Math.floor(0.75 * (times.length - 1))] ?? 0) - leastMs;
+    const riseMs = leastMs - (this.smallestMs ?? Number.POSITIVE_INFINITY);
+    if (riseMs < 0 || riseMs > SPREADS * spreadMs) this.smallestMs = leastMs;
   }
 }
 

@@ -45,8 +45,8 @@ export interface Transport {
   /** Whether the peer has refused a connection, and has given no sign of life since. */
   isDown(to: number): boolean;
   /**
-   * The shortest round trip to the peer in the last 16 s. It stays as it is while the peer is away, either node is busy
-   * or the line is full. Undefined for about a second after the first connection, and for a node of 0.7.0.
+   * The shortest recent round trip to the peer. It does not rise through jitter, or while the peer is away, either node
+   * is busy or the line may be full. Undefined for about a second after the first connection, and for a node of 0.7.0.
    */
   roundTripMs(to: number): number | undefined;
   /** What the peer reported in its last handshake; kept while it is away. */
