@@ -136,8 +136,11 @@ test('calls go to the replicas, follow them, and use any node if they cannot be 
     cluster.roleOf = (address) => (address === follower ? ServerRole.FOLLOWER : ServerRole.NO_REPLICA);
   };
   const used = async (): Promise<string[]> => {
-    await clock.until(app.set('a', '1').then(() => app.get('a')));
-    await clock.advance(300);
+    // The first read makes the client probe a new replica, and the second makes it measure the distance.
+    for (let at = 0; at < 2; at += 1) {
+      await clock.until(app.set('a', '1').then(() => app.get('a')));
+      await clock.advance(300);
+    }
     const before = cluster.seen('Set', 'Get').length;
     for (let at = 0; at < 4; at += 1) await clock.until(app.set('a', '1').then(() => app.get('a')));
     return [...new Set(cluster.seen('Set', 'Get').slice(before))];

@@ -47,7 +47,8 @@ export class AllRecipes {
     const { added, done } = this.#notes;
     for (const program of this.#programs) program.drain();
     const limitMs = cluster.queue.nowMs + DRAIN_MS_MAX;
-    const isDone = (): boolean => [...added].every((id) => done.has(id));
+    const isDone = (): boolean =>
+      !this.#programs.some(({ isAdding }) => isAdding) && [...added].every((id) => done.has(id));
     this.#isDrained = (await until(() => isDone() || cluster.queue.nowMs >= limitMs)) && cluster.canTransact();
     for (const program of this.#programs) program.stop();
   }

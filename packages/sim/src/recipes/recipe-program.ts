@@ -48,6 +48,8 @@ export const passingCodes: ReadonlySet<string> = new Set([
 ]);
 
 export class RecipeProgram {
+  /** While it is true, further jobs may yet be acknowledged. */
+  isAdding = false;
   readonly #deps: RecipeProgramDeps;
   #client: Client;
   /** The nodes whose addresses the client was given. */
@@ -174,9 +176,14 @@ export class RecipeProgram {
     const values = Array.from({ length: pick(random, isBusy ? [1, 24, 48] : [1, 1, 3]) }, () => (notes.calls += 1));
     const delay = chance(random, 0.2) ? integerIn(random, 1, 1_000) : undefined;
     const id = chance(random, 0.2) ? (value: number) => `id-${value}` : undefined;
-    for (const added of await jobs.addMany(values, { delay, id })) {
-      notes.added.add(added);
-      log(`added ${added}`);
+    this.isAdding = true;
+    try {
+      for (const added of await jobs.addMany(values, { delay, id })) {
+        notes.added.add(added);
+        log(`added ${added}`);
+      }
+    } finally {
+      this.isAdding = false;
     }
   }
 

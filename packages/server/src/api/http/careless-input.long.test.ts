@@ -84,6 +84,7 @@ const freeTexts: Record<string, string> = {
   'PUT /queues/7/repeating?overlap=#&name=a&every=1h': '400 400 400 400',
   'PUT /queues/7/repeating?prefix=#&name=a&every=1h': '200 200 200 200',
   'PUT /queues/7/repeating?timeZone=#&name=a&cron=0+0+*+*+*': '400 400 400 400',
+  'POST /queues/7/done?dropped=#': '400 400 400 400',
   ...Object.fromEntries(
     ['done', 'fail', 'bury', 'postpone', 'release', 'extend'].flatMap((route) =>
       ['prefix', 'receipt'].map((name) => [`POST /queues/7/${route}?${name}=#`, '400 400 400 400']),
