@@ -1,5 +1,5 @@
 /** The node behind `testNode`: a server and its client, on the clocks of `test-time.ts`. */
-import type { ClientClock, ClientDeps, CloseOptions, Duration } from '@kvorum/client';
+import type { ClientDeps, CloseOptions, Duration } from '@kvorum/client';
 import { checkOptions } from '@kvorum/client/internal/base/call-options-check.js';
 import { ClientError, closedError } from '@kvorum/client/internal/base/errors.js';
 import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
@@ -11,8 +11,8 @@ import type { Hold } from '@kvorum/client/internal/recipes/queue/running/hold.js
 import { jobsOfTestNodes } from '@kvorum/client/internal/recipes/queue/running/test-jobs.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
-import { clientClock } from '../env/client-clock.js';
-import type { Clock, Env } from '../env/env.js';
+import { clientClock, neverSuspended } from '../env/client-clock.js';
+import type { Env } from '../env/env.js';
 import { noProbe } from '../env/no-probe.js';
 import { createRealClock, Turn } from '../env/real-clock.js';
 import { createRealDisk } from '../env/real-disk.js';
@@ -156,9 +156,4 @@ function stillRunning({ keys, claim, attempt }: Hold, limitMs: number): ClientEr
   const queue = untaggedName(claim.shared.prefix.slice(recipeFolders.queue.length, -1));
   const message = `advance() has waited ${limitMs} ms of real time, but job ${keys.id} of the queue ${queue} is still running, in attempt ${attempt}. Give waitForJobs a longer time, or leave it out if the job waits for the test or for the node's time`;
   return new ClientError('TIMEOUT', message);
-}
-
-/** Without a wall clock, the client does not check four times a second whether the machine was suspended. */
-function neverSuspended(clock: Clock): ClientClock {
-  return { nowMs: () => clock.nowMs(), schedule: (delayMs, run) => clock.setTimer(delayMs, run) };
 }

@@ -10,3 +10,8 @@ export function clientClock(clock: Clock): ClientClock {
     defer: (run) => clock.defer(run),
   };
 }
+
+/** Without a wall clock, the client does not check four times a second whether the machine was suspended. */
+export function neverSuspended(clock: Clock): ClientClock {
+  return { nowMs: () => clock.nowMs(), schedule: (delayMs, run) => clock.setTimer(delayMs, run) };
+}

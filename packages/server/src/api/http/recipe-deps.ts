@@ -5,7 +5,6 @@
  *
  * Unlike a client, a request has no session and no other node to try, and it stays in one history.
  */
-import type { ClientClock } from '@kvorum/client';
 import { AbortListeners } from '@kvorum/client/internal/base/abort-listeners.js';
 import { Closer } from '@kvorum/client/internal/base/closer.js';
 import { isTransient } from '@kvorum/client/internal/base/error-kinds.js';
@@ -16,7 +15,7 @@ import { SpareLeases } from '@kvorum/client/internal/kv/spare-leases.js';
 import type { VerbDeps } from '@kvorum/client/internal/kv/verb-deps.js';
 import type { RecipeDeps } from '@kvorum/client/internal/recipes/recipe.js';
 import { KvorumError } from '@kvorum/protocol';
-import { clientClock } from '../../env/client-clock.js';
+import { clientClock, neverSuspended } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { operations } from '../../service/operations/operations.js';
 import { tooOldNodes } from '../../service/public-errors.js';
@@ -76,8 +75,7 @@ export async function recipeDeps(
   const dispatcher: VerbDeps['dispatcher'] = { submit: (call) => kv.submit(call) };
   const verbs: VerbDeps = { ...common, dispatcher, isOrdered: false, isStep: true, timeoutMs: NO_LIMIT_MS };
   const historyEnded = (consequence: string): ClientError => new ClientError('HISTORY_CHANGED', consequence);
-  // Without a wall clock, leases set no timer to notice a suspended machine.
-  const upkeep: ClientClock = { nowMs: () => clock.nowMs(), schedule: (ms, run) => clock.schedule(ms, run) };
+  const upkeep = neverSuspended(requester.clock);
   const [leases, owner] = [new Leases({ clock: upkeep, random }), { verbs, servers: { historyEnded } }];
   const kv: RecipeCalls = new RecipeCalls(verbs, requester, execute, wrap, (lease) =>
     leases.grant(owner, verbs, lease),
