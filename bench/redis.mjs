@@ -5,28 +5,21 @@
  * rounds. `npm run bench -- redis [--only PART,…] [--rounds N] [--keys N] [--ms N]`
  */
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { mustRun } from '../scripts/lib/run.mjs';
 import { nodeEnvironment, SCRIPT } from '../test/lib/node-process.mjs';
 import { measureCalls, shuffledKeys } from './lib/calls.mjs';
 import { loadTable, medians, readCounts, someOf } from './lib/comparison.mjs';
 import { checkouts, withNode } from './lib/nodes.mjs';
-import { redisVersion, withRedis } from './lib/redis-server.mjs';
+import { redisLocks, redisVersion, withRedis } from './lib/redis-server.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
 const VALUE = 'v'.repeat(256);
 const FEW = Array.from({ length: 20 }, (_, n) => `few/${n}`);
 /** The keys of one `getMany` or `SCAN`. */
 const MANY = 1_000;
-/** The default of kvorum's locks. */
-const LOCK_TTL_MS = 10_000;
-/** Redis has no line of waiters, so each tries again after this time. */
-const LOCK_RETRY_MS = 5;
-const UNLOCK = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1]) or 0";
 
 const options = readCounts(
   {
@@ -105,10 +98,9 @@ async function prepareKvorum({ kv, address, pid }, file) {
   };
 }
 
-/** A short list is a hash, and a lock is what Redlock does on one server. */
+/** A short list is a hash. */
 async function prepareRedis(redis, { host, port, pid }, file) {
   await redis.hset('few', ...FEW.flatMap((key) => [key, VALUE]));
-  redis.defineCommand('unlock', { numberOfKeys: 1, lua: UNLOCK });
   const bulk = (word) => `$${word.length}\r\n${word}\r\n`;
   writeLines(file, (key) => `*3\r\n${['SET', key, VALUE].map(bulk).join('')}`);
   return {
@@ -124,11 +116,7 @@ async function prepareRedis(redis, { host, port, pid }, file) {
       return values;
     },
     getMany: (some) => redis.mget(some),
-    async lockAndRelease(name) {
-      const token = randomUUID();
-      while ((await redis.set(name, token, 'PX', LOCK_TTL_MS, 'NX')) === null) await sleep(LOCK_RETRY_MS);
-      assert.equal(await redis.unlock(name, token), 1);
-    },
+    lockAndRelease: redisLocks(redis),
     importAll: () => mustRun('sh', ['-c', `redis-cli -h ${host} -p ${port} --pipe < "$0"`, file]),
   };
 }

@@ -21,7 +21,7 @@ const PROCESSES_SHOWN = 3;
 const BENCH_MS = 20 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';
-const WITH_OPTIONS = ['etcd', 'overload', 'queue', 'redis', 'socket-io', 'workers'];
+const WITH_OPTIONS = ['etcd', 'overload', 'queue', 'redis', 'replicated', 'socket-io', 'workers'];
 
 function describeMachine() {
   const gibibytes = (totalmem() / 2 ** 30).toFixed(1);

@@ -9,9 +9,10 @@ const OUTPUT_CHARACTERS_KEPT = 20_000;
 const POLL_MS = 25;
 const WAIT_MS_MAX = 300_000;
 
-const running = new Set();
+/** Each child, with the signal that kills it. */
+const running = new Map();
 const killAll = () => {
-  for (const child of running) child.kill('SIGKILL');
+  for (const [child, signal] of running) child.kill(signal);
 };
 process.once('exit', killAll);
 
@@ -21,11 +22,12 @@ export class ServerProcess {
   #output = '';
 
   /** Without variables, since both etcd and kvorum take options from them. */
-  constructor([program, ...args], { cwd } = {}) {
-    const child = spawn(program, args, { cwd, env: { PATH: process.env.PATH }, stdio: ['ignore', 'pipe', 'pipe'] });
+  constructor([program, ...args], { cwd, uid, gid, killSignal = 'SIGKILL' } = {}) {
+    const env = { PATH: process.env.PATH };
+    const child = spawn(program, args, { cwd, uid, gid, env, stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => (this.#output = (this.#output + chunk).slice(-OUTPUT_CHARACTERS_KEPT)));
-    running.add(child);
+    running.set(child, killSignal);
     this.#closed = once(child, 'close').then(() => running.delete(child));
     this.#child = child;
     this.pid = child.pid;
@@ -55,7 +57,7 @@ export class ServerProcess {
     return this.until(() => assert.match(this.#output, pattern));
   }
 
-  async kill(signal = 'SIGKILL') {
+  async kill(signal = running.get(this.#child)) {
     this.#child.kill(signal);
     await this.#closed;
   }
