@@ -156,7 +156,7 @@ test('at a quota, a worker reads the time and empties the queue, and then adds t
   const queue = kv.queue<string>('q');
   await queue.add('x'.repeat(10_000));
   // With `repeat`, the client would know the time already.
-  await kv.json.set(KEY, { every: HOUR_MS, priority: 0, nextAtMs: 0, value: 'tick' });
+  await kv.json.set(KEY, { every: HOUR_MS, priority: 0, nextAtMs: Date.now() - HOUR_MS / 2, value: 'tick' });
   for (let at = 0, bytes = 100_000; bytes >= 1; at += 1)
     await kv.set(`fill/${at}`, 'x'.repeat(bytes)).catch(() => (bytes = Math.floor(bytes / 2)));
   const [stop, lengths, codes] = [new AbortController(), [] as number[], new Set<unknown>()];
