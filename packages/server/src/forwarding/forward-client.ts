@@ -34,12 +34,16 @@ export interface ForwardedCall {
 interface Waiting {
   readonly kind: 'waiting';
   readonly id: number;
+  readonly shard: number;
   readonly operation: AnyOperation;
   readonly call: ForwardedCall | undefined;
   isSent: boolean;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
 }
+
+/** What a call and the reads of its stream have in common. */
+type Target = Pick<Waiting, 'id' | 'shard' | 'operation'>;
 
 type Queued = Waiting | { readonly kind: 'progress' | 'close'; readonly id: number };
 
@@ -78,9 +82,10 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
   call(call: ForwardedCall): Promise<unknown> {
     this.#lastId += 1;
     const id = this.#lastId;
-    const { operation } = call;
-    const answer = this.#ask(id, operation, call);
-    return operation.streaming === undefined ? answer : answer.then((head) => this.#sourceOf(id, operation, head));
+    const { shard, operation } = call;
+    const target = { id, shard, operation };
+    const answer = this.#ask(target, call);
+    return operation.streaming === undefined ? answer : answer.then((head) => this.#sourceOf(target, head));
   }
 
   messageOf(queued: Queued): Message<Uint8Array> | undefined {
@@ -113,17 +118,17 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
     this.#looker?.cancel();
   }
 
-  #ask(id: number, operation: AnyOperation, call?: ForwardedCall): Promise<unknown> {
+  #ask({ id, shard, operation }: Target, call?: ForwardedCall): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (this.#closedBecause !== undefined) throw ReplicaFailure.of('unavailable', this.#closedBecause, false);
-      const waiting: Waiting = { kind: 'waiting', id, operation, call, isSent: false, resolve, reject };
+      const waiting: Waiting = { kind: 'waiting', id, shard, operation, call, isSent: false, resolve, reject };
       (call === undefined ? this.#reads : this.#calls).set(id, waiting);
-      this.#messages.send(waiting);
+      this.#messages.send(shard, waiting);
       this.#looker ??= this.#clock.setInterval(POLL_MS, () => this.#look(), POLL_MS / 2);
     });
   }
 
-  #sourceOf(id: number, operation: AnyOperation, head: unknown): Source {
+  #sourceOf(target: Target, head: unknown): Source {
     let isOpen = true;
     // The other node has then closed the stream.
     const noteEnd = (item: unknown): unknown => {
@@ -132,18 +137,18 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
     };
     return {
       head,
-      next: () => (isOpen ? this.#ask(id, operation).then(noteEnd) : Promise.resolve(undefined)),
-      requestProgress: () => this.#tell('progress', id),
+      next: () => (isOpen ? this.#ask(target).then(noteEnd) : Promise.resolve(undefined)),
+      requestProgress: () => this.#tell('progress', target),
       close: () => {
-        if (isOpen) this.#tell('close', id);
+        if (isOpen) this.#tell('close', target);
         isOpen = false;
-        this.#take(id)?.resolve(undefined);
+        this.#take(target.id)?.resolve(undefined);
       },
     };
   }
 
-  #tell(kind: 'progress' | 'close', id: number): void {
-    if (!this.isClosed) this.#messages.send({ kind, id });
+  #tell(kind: 'progress' | 'close', { id, shard }: Target): void {
+    if (!this.isClosed) this.#messages.send(shard, { kind, id });
   }
 
   /** Writes and backups that have begun wait for a silent node, because they cannot go elsewhere. */
@@ -161,9 +166,10 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
     this.#looker = undefined;
   }
 
-  #giveUp({ id, call, isSent, reject }: Waiting, kind: ReplicaFailure['kind'], problem: string): void {
+  #giveUp(waiting: Waiting, kind: ReplicaFailure['kind'], problem: string): void {
+    const { id, call, isSent, reject } = waiting;
     this.#take(id);
-    if (isSent && call?.operation.streaming !== undefined) this.#tell('close', id);
+    if (isSent && call?.operation.streaming !== undefined) this.#tell('close', waiting);
     reject(ReplicaFailure.of(kind, problem, isSent));
   }
 

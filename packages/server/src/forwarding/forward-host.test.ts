@@ -20,15 +20,13 @@ function connect(source?: Source) {
   if (source !== undefined) replicas.run = () => Promise.resolve(source);
   const link = {
     answers: [] as string[],
-    hasRoom: true,
-    isPaused: false,
-    setPaused: (isPaused: boolean) => void (link.isPaused = isPaused),
+    queuedBytes: 0,
     write(frame: Uint8Array): boolean {
       for (const reader = new ByteReader(frame, FRAME_HEADER_BYTES); reader.left > 0;) {
         const answer = readMessage(reader);
         link.answers.push('error' in answer ? `${answer.kind}: ${answer.error.message}` : answer.kind);
       }
-      return link.hasRoom;
+      return true;
     },
   };
   const host = new ForwardHost({
@@ -72,16 +70,17 @@ test('a request that cannot run here is answered, and not forwarded again', asyn
   await assert.rejects(send({ kind: 'result', id: 1, leader: 1, value: 1 }), ProtocolError);
 });
 
-test('no requests are read, and no answers written, while the socket is full', async () => {
-  const { send, link, handler } = connect();
-  link.hasRoom = false;
-  assert.equal((await send(call('count'))).length, 1);
-  assert.equal(link.isPaused, true);
-  assert.deepEqual(await send(call('count')), []);
-  link.hasRoom = true;
+test('no answers are written while the socket is full, and those that become late are not sent', async () => {
+  let closed = 0;
+  const { send, link, handler, clock } = connect({ head: 1, next: assert.fail, close: () => void (closed += 1) });
+  link.queuedBytes = 5_000_000;
+  assert.deepEqual(await send(call('list', {}, 1)), []);
+  clock.advance(1);
+  assert.deepEqual(await send(call('list', {}, 2)), []);
+  clock.advance(1000);
+  link.queuedBytes = 0;
   handler.onDrain();
-  assert.equal((await send()).length, 1);
-  assert.equal(link.isPaused, false);
+  assert.deepEqual([await send(), closed], [['failure: too many answers wait', 'result'], 1]);
 });
 
 test('a stream is closed when its caller gives up, nobody reads it, or the connection ends', async () => {

@@ -24,6 +24,8 @@ import { type AnyOperation, failureOf, ReplicaFailure } from './replica-failure.
 
 /** Values of gets that wait to be sent on one connection. Further gets are refused, and sent again. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+/** Once those are used up, the shards that have no answers waiting may read this much in each turn. */
+const SPARE_BYTES = 64 * 1024;
 
 /** A stream that nobody reads is closed after one to two such periods. A late reader continues it by a new call. */
 export const UNREAD_STREAM_MS = 300_000;
@@ -74,18 +76,24 @@ export class ForwardHost {
 }
 
 interface OpenStream {
+  readonly shard: number;
   /** Undefined until the call is answered. */
   source: Source | undefined;
   state: 'reading' | 'read' | 'unread';
 }
 
-type Answer = Message<Uint8Array>;
+interface Answer {
+  readonly message: Message<Uint8Array>;
+  /** After this time, the caller has given up, or would rather ask again. */
+  readonly untilMs?: number;
+}
 
 class HostConnection implements MessageLinkOwner<Answer> {
   readonly messages: MessageLink<Answer>;
   readonly #host: ForwardHost;
   readonly #streams = new Map<number, OpenStream>();
   readonly #budget = { bytesLeft: ANSWER_BYTES_MAX };
+  readonly #spareBudget = { bytesLeft: SPARE_BYTES };
   readonly #sweeper: Timer;
 
   constructor(host: ForwardHost) {
@@ -95,8 +103,11 @@ class HostConnection implements MessageLinkOwner<Answer> {
     this.#sweeper = clock.setInterval(UNREAD_STREAM_MS, () => this.#closeUnread());
   }
 
-  messageOf(answer: Answer): Answer {
-    return answer;
+  /** Late answers are not sent, so a slow line holds only those of the calls that the other node still has open. */
+  messageOf({ message, untilMs }: Answer): Message<Uint8Array> {
+    if (untilMs === undefined || this.#host.deps.clock.nowMs() <= untilMs) return message;
+    this.#close(message.id);
+    return { kind: 'failure', id: message.id, error: ReplicaFailure.of('busy', 'too many answers wait', true) };
   }
 
   onMessage(message: Message): void {
@@ -108,9 +119,8 @@ class HostConnection implements MessageLinkOwner<Answer> {
     else throw new ProtocolError('an answer from the node that forwards');
   }
 
-  /** No new calls are read while answers pile up. */
   onFlushed(isCongested: boolean): void {
-    this.messages.link?.setPaused(isCongested);
+    this.#spareBudget.bytesLeft = SPARE_BYTES;
     if (!isCongested) this.#budget.bytesLeft = ANSWER_BYTES_MAX;
   }
 
@@ -121,16 +131,17 @@ class HostConnection implements MessageLinkOwner<Answer> {
 
   #call({ id, shard, timeoutMs, owner: caller, operation: name, request }: Extract<Message, { kind: 'call' }>): void {
     const host = this.#host;
-    const { metrics, replicas } = host.deps;
+    const { clock, metrics, replicas } = host.deps;
     const operation = operationsByName.get(name);
     const onResult = (result: unknown): void => {
       host.runningCalls -= 1;
       const value = operation?.streaming === undefined ? result : this.#opened(id, result as Source);
-      this.messages.send({ kind: 'result', id, leader: replicas.leaderOf(shard), value });
+      const message = { kind: 'result', id, leader: replicas.leaderOf(shard), value } as const;
+      this.messages.send(shard, { message, untilMs: clock.nowMs() + timeoutMs });
     };
     const onError = (error: unknown): void => {
       host.runningCalls -= 1;
-      this.#fail(id, error);
+      this.#fail(shard, id, error);
     };
     host.runningCalls += 1;
     metrics.receivedRequests += 1;
@@ -140,11 +151,11 @@ class HostConnection implements MessageLinkOwner<Answer> {
       operation.check?.(request, ceilings);
       checkTimeout(timeoutMs);
       checkSlot(host.deps.slotsOf(shard), operation, request);
-      if (operation.streaming !== undefined) this.#streams.set(id, { source: undefined, state: 'reading' });
+      if (operation.streaming !== undefined) this.#streams.set(id, { shard, source: undefined, state: 'reading' });
       const owner = caller && host.deps.ownerIn(shard, caller);
-      replicas
-        .run(shard, operation, withBudget(operation, request, this.#budget), timeoutMs, owner)
-        .then(onResult, onError);
+      const isSpared = this.#budget.bytesLeft < 0 && this.messages.link?.flow?.waitsBehindOthers(shard);
+      const budgeted = withBudget(operation, request, isSpared ? this.#spareBudget : this.#budget);
+      replicas.run(shard, operation, budgeted, timeoutMs, owner).then(onResult, onError);
     } catch (error) {
       onError(error);
     }
@@ -152,8 +163,9 @@ class HostConnection implements MessageLinkOwner<Answer> {
 
   /** Returns the head. The caller may have given up meanwhile. */
   #opened(id: number, source: Source): unknown {
-    if (this.#streams.has(id)) this.#streams.set(id, { source, state: 'read' });
-    else source.close();
+    const stream = this.#streams.get(id);
+    if (stream === undefined) source.close();
+    else this.#streams.set(id, { shard: stream.shard, source, state: 'read' });
     const { head } = source;
     source.head = undefined;
     return head;
@@ -162,7 +174,7 @@ class HostConnection implements MessageLinkOwner<Answer> {
   #next(id: number): void {
     const stream = this.#streams.get(id);
     if (stream?.source === undefined) {
-      this.#fail(id, ReplicaFailure.of('unavailable', 'the stream was not read for too long', false));
+      this.#fail(0, id, ReplicaFailure.of('unavailable', 'the stream was not read for too long', false));
       return;
     }
     if (stream.state === 'reading') throw new ProtocolError('two reads of one stream at a time');
@@ -171,17 +183,20 @@ class HostConnection implements MessageLinkOwner<Answer> {
       (value) => {
         stream.state = 'read';
         if (value === undefined) this.#close(id);
-        this.messages.send({ kind: 'result', id, leader: undefined, value });
+        this.messages.send(stream.shard, { message: { kind: 'result', id, leader: undefined, value } });
       },
-      (error: unknown) => this.#fail(id, error),
+      (error: unknown) => this.#fail(stream.shard, id, error),
     );
   }
 
-  #fail(id: number, cause: unknown): void {
+  #fail(shard: number, id: number, cause: unknown): void {
     this.#close(id);
     const error = isAnswerFull(cause) ? ReplicaFailure.of('busy', 'too many answers wait', false) : failureOf(cause);
-    if (error instanceof ReplicaFailure) this.messages.send({ kind: 'failure', id, error });
-    else this.messages.send({ kind: 'error', id, error: error instanceof KvorumError ? error : this.#bug(error) });
+    const message: Message<Uint8Array> =
+      error instanceof ReplicaFailure
+        ? { kind: 'failure', id, error }
+        : { kind: 'error', id, error: error instanceof KvorumError ? error : this.#bug(error) };
+    this.messages.send(shard, { message });
   }
 
   #bug(cause: unknown): KvorumError {

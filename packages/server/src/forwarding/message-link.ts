@@ -1,16 +1,19 @@
 /**
- * One end of a connection for forwarded requests. The messages of a turn share a frame. They are encoded only when the
- * socket has room, so an event that many watches wait for is in memory once.
+ * One end of a connection for forwarded requests. The messages of a turn share a frame. On a full line, each shard
+ * has a frame of its own, and they take turns (flow-control.ts). Messages are encoded only while few bytes wait, so an event
+ * that many watches wait for is in memory once.
  */
 import type { Clock } from '../env/env.js';
-import { FRAME_HEADER_BYTES, FrameType, sealFrame } from '../transport/frame.js';
+import { encodeFrame, FRAME_HEADER_BYTES, FrameType, sealFrame } from '../transport/frame.js';
 import type { FrameLink, FrameLinkHandler } from '../transport/frame-link.js';
 import { ByteReader, UnknownKindError } from '../transport/wire.js';
 import { type Message, readMessage, writeMessage } from './messages.js';
 import { ValueWriter } from './value-codec.js';
 
-/** A frame ends at this size. The largest message, an event with two values, still fits below the limit of frames. */
-const FRAME_BYTES = 4.5 * 1024 * 1024;
+/** A turn encodes about this much. The largest message, an event with two values, still fits below the limit of frames. */
+const TURN_BYTES = 4.5 * 1024 * 1024;
+/** A shard with nothing waiting may encode this much, whatever the others have done. */
+const SHARE_BYTES = 64 * 1024;
 
 export interface MessageLinkOwner<Queued> {
   /** The message to send now; undefined if there is none any more. */
@@ -22,15 +25,22 @@ export interface MessageLinkOwner<Queued> {
   onClosed(reason: string): void;
 }
 
+/** The bytes of one shard's messages. */
+interface Span {
+  readonly shard: number;
+  readonly start: number;
+  readonly end: number;
+}
+
 /** Queues messages until it has a link. */
 export class MessageLink<Queued> implements FrameLinkHandler {
   readonly #clock: Clock;
   readonly #owner: MessageLinkOwner<Queued>;
   readonly #writer = new ValueWriter('keep');
+  /** By shard, in the order of their turns. */
+  readonly #queues = new Map<number, Queued[]>();
   #link: FrameLink | undefined;
-  #queue: Queued[] = [];
   #isDue = false;
-  #isCongested = false;
 
   constructor(clock: Clock, owner: MessageLinkOwner<Queued>) {
     this.#clock = clock;
@@ -47,8 +57,9 @@ export class MessageLink<Queued> implements FrameLinkHandler {
     return this;
   }
 
-  send(queued: Queued): void {
-    this.#queue.push(queued);
+  /** The messages of a shard keep their order. */
+  send(shard: number, queued: Queued): void {
+    this.#queues.getOrInsertComputed(shard, () => []).push(queued);
     this.#schedule();
   }
 
@@ -58,12 +69,11 @@ export class MessageLink<Queued> implements FrameLinkHandler {
   }
 
   onDrain(): void {
-    this.#isCongested = false;
     this.#schedule();
   }
 
   onClosed(reason: string): void {
-    this.#queue = [];
+    this.#queues.clear();
     this.#owner.onClosed(reason);
   }
 
@@ -73,28 +83,49 @@ export class MessageLink<Queued> implements FrameLinkHandler {
     this.#clock.defer(this.#flush);
   }
 
-  /** One frame per turn. */
   readonly #flush = (): void => {
     this.#isDue = false;
     const link = this.#link;
-    if (link === undefined || link.isClosing || this.#isCongested) return;
+    if (link === undefined || link.isClosing) return;
     const writer = this.#writer;
+    const freeBytes = TURN_BYTES - link.queuedBytes;
+    const spans: Span[] = [];
     writer.length = 0;
     writer.skip(FRAME_HEADER_BYTES);
+    for (const [shard, queue] of [...this.#queues]) {
+      const start = writer.length;
+      if (start >= freeBytes && !link.flow?.waitsBehindOthers(shard)) continue;
+      this.#encode(shard, queue, Math.max(freeBytes, start + SHARE_BYTES));
+      if (writer.length > start) spans.push({ shard, start, end: writer.length });
+    }
+    if (spans.length > 0) {
+      write(link, writer.take(), spans);
+      if (this.#queues.size > 0) this.#schedule();
+    }
+    this.#owner.onFlushed?.(this.#queues.size > 0 || link.queuedBytes >= TURN_BYTES);
+  };
+
+  /** Stops after `endBytes`. The rest of the queue then has its turn after the others. */
+  #encode(shard: number, queue: Queued[], endBytes: number): void {
+    const writer = this.#writer;
     let count = 0;
-    for (const queued of this.#queue) {
-      if (writer.length >= FRAME_BYTES) break;
+    for (const queued of queue) {
       const message = this.#owner.messageOf(queued);
       if (message !== undefined) writeMessage(writer, message);
       count += 1;
+      if (writer.length >= endBytes) break;
     }
-    this.#queue = this.#queue.slice(count);
-    if (writer.length > FRAME_HEADER_BYTES) {
-      const frame = writer.take();
-      sealFrame(frame, FrameType.forwarded, frame.length);
-      this.#isCongested = !link.write(frame);
-    }
-    if (this.#queue.length > 0) this.#schedule();
-    this.#owner.onFlushed?.(this.#isCongested || this.#queue.length > 0);
-  };
+    this.#queues.delete(shard);
+    if (count < queue.length) this.#queues.set(shard, queue.slice(count));
+  }
+}
+
+function write(link: FrameLink, frame: Uint8Array, spans: readonly Span[]): void {
+  if (frame.length <= (link.flow?.room ?? Number.POSITIVE_INFINITY)) {
+    sealFrame(frame, FrameType.forwarded, frame.length);
+    link.write(frame);
+    return;
+  }
+  for (const { shard, start, end } of spans)
+    link.writeInTurn(encodeFrame(FrameType.forwarded, frame.subarray(start, end)), shard);
 }

@@ -137,12 +137,13 @@ test('shards that fill the queue do not shut out the small writes of another one
   assert.ok(transport.send(2, 2, append(0, 100)));
 });
 
-test('a short echo or part, and an echo without a mark, are errors of the protocol', () => {
+test('a short mark, echo or part, and an echo without a mark, are errors of the protocol', () => {
   const shared = { clock: { nowMs: () => 0 }, lag: { ms: 0 }, roundTrips: new RoundTrips(), windowBytesMin: 1024 };
-  const flow = new FlowControl(shared, () => true);
+  const flow = new FlowControl({ ...shared, isPaused: () => false }, () => true);
   for (const [type, bytes] of [
-    [FrameType.echo, 3],
+    [FrameType.mark, 0],
     [FrameType.echo, 4],
+    [FrameType.echo, 5],
     [FrameType.part, 3],
     [FrameType.part, 20],
   ] as const) {

@@ -7,6 +7,7 @@
  * part of their bytes, and the other end joins the parts again. Frames that are written directly overtake all lanes.
  *
  * Once a part has arrived, the next may go, however much else is sent. So heartbeats cannot go on while data stands still.
+ * The only exception is a pause, in which both ends hold back their lanes to measure the empty line (round-trips.ts).
  */
 import { writeU32 } from '@kvorum/core/base/bytes.js';
 import type { Clock } from '../env/env.js';
@@ -22,7 +23,8 @@ const MARKS_PER_WINDOW = 8;
 const PART_BYTES_MAX = 64 * 1024;
 /** The number of a part's lane follows the header of its frame. */
 const PART_HEADER_BYTES = FRAME_HEADER_BYTES + 4;
-const MARK = encodeFrame(FrameType.mark, new Uint8Array(0));
+const MARK = encodeFrame(FrameType.mark, Uint8Array.of(0));
+const PAUSE_MARK = encodeFrame(FrameType.mark, Uint8Array.of(1));
 
 /** What all links to one peer share. */
 export interface Line {
@@ -30,6 +32,8 @@ export interface Line {
   readonly lag: Pick<LoopLag, 'ms'>;
   readonly roundTrips: Pick<RoundTrips, 'smallestMs' | 'quickestMs'>;
   readonly windowBytesMin: number;
+  /** Whether a measurement needs this line to be empty. */
+  isPaused(): boolean;
 }
 
 /** Gets the round trip of a mark, and how much of it the two event loops may have added. */
@@ -52,6 +56,11 @@ export class FlowControl {
   #arrivedBytes = 0;
   /** The position after the last part. */
   #partEnd = 0;
+  #asksForPause = false;
+  /** What the latest mark has said. */
+  #isAskedForPause = false;
+  /** What the latest echo has said: the other end has paused the line for a measurement on another link. */
+  #isPausedThere = false;
 
   constructor(line: Line, send: (frame: Uint8Array) => boolean) {
     this.#line = line;
@@ -61,7 +70,21 @@ export class FlowControl {
 
   /** How many bytes can leave without waiting for their turn. */
   get room(): number {
-    return this.heldBytes > 0 ? 0 : this.#windowBytes + this.#arrivedBytes - this.#sentBytes;
+    return this.heldBytes > 0 || this.#isPaused ? 0 : this.#windowBytes + this.#arrivedBytes - this.#sentBytes;
+  }
+
+  /** The number of lanes in which frames wait. */
+  get laneCount(): number {
+    return this.#lanes.size;
+  }
+
+  /** Whether one end of this link is measuring in a pause. */
+  get isMeasuring(): boolean {
+    return this.#asksForPause || this.#isAskedForPause;
+  }
+
+  get #isPaused(): boolean {
+    return this.#isPausedThere || this.#line.isPaused();
   }
 
   /** Whether frames wait, but none in this lane. */
@@ -82,7 +105,7 @@ export class FlowControl {
     if (frame.length <= this.room) return this.write(frame);
     this.#lanes.getOrInsertComputed(lane, () => []).push(frame);
     this.heldBytes += frame.length;
-    this.release(0);
+    this.#goOn(0);
     return this.heldBytes === 0;
   }
 
@@ -103,6 +126,16 @@ export class FlowControl {
     if (this.#marks.every((mark) => mark.onEcho === undefined)) this.#mark(0, onEcho);
   }
 
+  /** Pauses the line, and takes one sample after the other for as long as `needsMore` says so. */
+  sampleInPause(needsMore: (sampleMs: number, lagMs: number) => boolean): void {
+    const onEcho: OnEcho = (sampleMs, lagMs) => {
+      this.#asksForPause = needsMore(sampleMs, lagMs);
+      this.#mark(0, this.#asksForPause ? onEcho : undefined);
+    };
+    this.#asksForPause = true;
+    this.#mark(0, onEcho);
+  }
+
   tick(): void {
     this.#windowBytes = Math.max(this.#line.windowBytesMin, this.#windowBytes * DECAY);
     this.#markIfDue(0);
@@ -110,12 +143,9 @@ export class FlowControl {
 
   /** Takes a mark, an echo or a part. `sink` gets all other frames, and those that parts complete. */
   receive(type: number, body: Uint8Array, frameBytesMax: number, sink: FrameSink): void {
-    if (type === FrameType.mark) {
-      const echo = new Uint8Array(4);
-      writeU32(echo, 0, Math.min(0xffff_ffff, Math.round(this.#line.lag.ms * 1000)));
-      this.write(encodeFrame(FrameType.echo, echo));
-    } else if (type !== FrameType.echo && type !== FrameType.part) sink(type, body);
-    else if (type === FrameType.echo) this.#onEcho(new ByteReader(body).u32() / 1000 + this.#line.lag.ms);
+    if (type === FrameType.mark) this.#onMark(new ByteReader(body));
+    else if (type === FrameType.echo) this.#onEcho(new ByteReader(body));
+    else if (type !== FrameType.part) sink(type, body);
     else {
       const lane = new ByteReader(body).u32();
       const decoder = this.#decoders.getOrInsertComputed(lane, () => new FrameDecoder(frameBytesMax));
@@ -124,7 +154,18 @@ export class FlowControl {
     }
   }
 
-  #onEcho(lagMs: number): void {
+  #onMark(body: ByteReader): void {
+    this.#isAskedForPause = body.u8() !== 0;
+    const echo = new Uint8Array(5);
+    writeU32(echo, 0, Math.min(0xffff_ffff, Math.round(this.#line.lag.ms * 1000)));
+    echo[4] = Number(!this.#isAskedForPause && this.#line.isPaused());
+    this.write(encodeFrame(FrameType.echo, echo));
+    this.#goOn(0);
+  }
+
+  #onEcho(body: ByteReader): void {
+    const lagMs = body.u32() / 1000 + this.#line.lag.ms;
+    this.#isPausedThere = body.u8() !== 0;
     const mark = this.#marks.shift();
     if (mark === undefined) throw new ProtocolError('an echo without a mark');
     const { clock, roundTrips, windowBytesMin } = this.#line;
@@ -136,8 +177,14 @@ export class FlowControl {
     if (bytes > this.#windowBytes || tookMs > windowMs) this.#windowBytes = bytes;
     this.#arrivedBytes = mark.position;
     mark.onEcho?.(tookMs, lagMs);
-    this.release(mark.position >= this.#partEnd ? 1 : 0);
+    this.#goOn(mark.position >= this.#partEnd ? 1 : 0);
     this.#markIfDue(0);
+  }
+
+  /** During a pause, a mark stays on its way, so that an echo shows when the pause is over. */
+  #goOn(partsMin: number): void {
+    if (!this.#isPaused) this.release(partsMin);
+    else if (this.#marks.length === 0) this.#mark(0);
   }
 
   #markIfDue(frameBytes: number): void {
@@ -150,7 +197,7 @@ export class FlowControl {
     // The bytes before the oldest mark may have arrived long ago, so they say nothing about the rate.
     const bytes = position - (this.#marks[0]?.position ?? position - frameBytes);
     this.#marks.push({ position, bytes, atMs: this.#line.clock.nowMs(), onEcho });
-    this.#send(MARK);
+    this.#send(this.#asksForPause ? PAUSE_MARK : MARK);
   }
 
   /** A round of all lanes takes about as many bytes as lie between two marks. */

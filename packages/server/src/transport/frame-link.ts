@@ -89,7 +89,7 @@ const KEEP_ALIVE = encodeFrame(FrameType.keepAlive, new Uint8Array(0));
 
 /** Owns its connection. After `end` or `destroy`, no frame is delivered any more. */
 export class FrameLink {
-  /** Undefined during the handshake, for calls and forwarding, and toward a node of 0.7.0. */
+  /** Undefined during the handshake, for calls, and toward a node of 0.7.0. */
   flow?: FlowControl;
   readonly #connection: Connection;
   readonly #options: FrameLinkOptions;
@@ -166,8 +166,8 @@ export class FrameLink {
   }
 
   /** Like `write`, but on a full line the frame waits for the window, and `write` overtakes it. */
-  writeInTurn(frame: Uint8Array): boolean {
-    return this.flow?.writeInTurn(frame, 0) ?? this.#send(frame);
+  writeInTurn(frame: Uint8Array, lane = 0): boolean {
+    return this.flow?.writeInTurn(frame, lane) ?? this.#send(frame);
   }
 
   controlFlow(line: Line): void {
@@ -241,9 +241,9 @@ export class FrameLink {
         this.#counters.receivedFrames += 1;
         this.#hasReceivedFrame = true;
         if (this.flow === undefined) return this.#deliver(type, body);
-        const wasHeld = this.flow.heldBytes > 0;
+        const lanes = this.flow.laneCount;
         this.flow.receive(type, body, this.#decoder.frameBytesMax, this.#deliver);
-        if (wasHeld && this.flow.heldBytes === 0) this.#handler.onDrain();
+        if (this.flow.laneCount < lanes) this.#handler.onDrain();
         return !this.isClosing;
       });
     } catch (error) {

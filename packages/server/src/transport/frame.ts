@@ -44,7 +44,10 @@ export const FrameType = {
   callBody: 7,
   callAnswer: 8,
   callFailure: 9,
-  /** Since version 10. A mark is empty. Its echo has a u32: the microseconds that the mark may have waited. */
+  /**
+   * Since version 10. A mark has a u8, which is 1 while its sender asks for a pause. Its echo has a u32 with the
+   * microseconds that the mark may have waited, and a u8, which is 1 while the line pauses for another link.
+   */
   mark: 10,
   echo: 11,
   /** Since version 10: a u32 lane, and the next bytes of that lane's frames. See flow-control.ts. */

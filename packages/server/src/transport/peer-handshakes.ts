@@ -77,9 +77,7 @@ export class PeerHandshakes {
     const result = {
       onEstablished: (_: FrameLink, peer: Hello) => {
         this.#confirm(link, peer.nodeId);
-        // A node stops reading forwarded requests while its answers wait, so it would never read the echoes for those.
-        const isForwarding = (role.kind === 'dialer' ? role : peer).purpose === 'forwarding';
-        const line = isForwarding ? undefined : this.#deps.peerOf(peer.nodeId)?.line;
+        const line = this.#deps.peerOf(peer.nodeId)?.line;
         if (line !== undefined && protocolOf(deps.identity, peer) >= MARKS_PROTOCOL) link.controlFlow(line);
         greeting.onEstablished(link, peer);
       },

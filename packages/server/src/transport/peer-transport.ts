@@ -145,6 +145,7 @@ export class PeerTransport implements Transport {
       network,
       handler,
       lag: this.#lag,
+      isMeasuring: () => this.#peers.values().some((peer) => peer.isMeasuring),
       isFormed: () => this.isFormed,
       onDialed: (peer: Peer, connection: Connection) => this.#onDialed(peer, connection),
       onLost: (peer: Peer, reason: string) =>

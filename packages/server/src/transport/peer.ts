@@ -27,6 +27,8 @@ export interface PeerDeps {
   readonly handler: TransportHandler;
   readonly lag: LoopLag;
   isFormed(): boolean;
+  /** Whether the line to any peer is being measured in a pause. */
+  isMeasuring(): boolean;
   /** A new connection, which needs a handshake. */
   onDialed(peer: Peer, connection: Connection): void;
   onLost(peer: Peer, reason: string): void;
@@ -73,7 +75,9 @@ export class Peer {
     this.#deps = deps;
     this.#identity = identity;
     this.#options = options;
-    this.line = { ...deps, roundTrips: this.roundTrips, windowBytesMin: options.windowBytesMin };
+    // Lines that seem longer at the same time may share a full queue, such as that of this node's uplink.
+    const isPaused = () => this.isMeasuring || (this.roundTrips.seemsLonger && deps.isMeasuring());
+    this.line = { ...deps, roundTrips: this.roundTrips, windowBytesMin: options.windowBytesMin, isPaused };
     this.frames = new SharedFrames(deps.clock, () => this.flush());
     const dialerDeps = {
       clock: deps.clock,
@@ -113,6 +117,10 @@ export class Peer {
   /** What the peer last reported about itself. */
   get introduction(): Introduction | undefined {
     return this.#introduction;
+  }
+
+  get isMeasuring(): boolean {
+    return this.#connection?.link.flow?.isMeasuring === true;
   }
 
   get hasMet(): boolean {

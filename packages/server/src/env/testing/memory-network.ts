@@ -41,6 +41,8 @@ export class MemoryNetwork {
   delayMs = 0;
   /** The rate of the streams from one host to another, without another timing. */
   bytesPerMs = Number.POSITIVE_INFINITY;
+  /** Names the queue of that rate. Streams with the same name share it. */
+  queueOf = (from: string, to: string): string => `${from} ${to}`;
   /** How often each datagram arrives, without another timing. */
   datagramCopies: (from: string, to: string) => number = () => 1;
   readonly #timing: NetworkTiming;
@@ -170,7 +172,7 @@ export class MemoryNetwork {
     const lines = new LimitedLines();
     return {
       after: (from, to, run, bytes = 0) => {
-        const delayMs = this.delayMs + lines.send(`${from} ${to}`, clock.nowMs(), bytes, this.bytesPerMs);
+        const delayMs = this.delayMs + lines.send(this.queueOf(from, to), clock.nowMs(), bytes, this.bytesPerMs);
         if (delayMs === 0) clock.defer(run);
         else clock.setTimer(delayMs, run);
       },
