@@ -61,6 +61,12 @@ import { version } from './version.js';
 import type { SpaceGuard } from './space/space-guard.js';
 import { memoryWarning } from './space/memory-room.js';
 
+/**
+ * A follower's request goes to the leader, and waits there for a running round of heartbeats and for its own. A read may
+ * have to wait for an earlier request first.
+ */
+const READ_ROUND_TRIPS_MAX = 6;
+
 export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit' | 'queueReporter'> {
   readonly rights: Pick<RightsStore, 'local' | 'warnings' | 'suggestions'>;
   readonly membership: NodeMembership;
@@ -188,7 +194,9 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   async checkReady(timeoutMs: number): Promise<void> {
-    await this.checkServing(timeoutMs);
+    const times = this.#deps.membership.peers.roundTripsMs().values();
+    const furthestMs = times.reduce<number>((longestMs, ms = 0) => Math.max(longestMs, ms), 0);
+    await this.checkServing(timeoutMs + Math.ceil(READ_ROUND_TRIPS_MAX * furthestMs));
     const behind = this.#waitReason();
     if (behind !== undefined) throw new KvorumError('UNAVAILABLE', behind);
   }

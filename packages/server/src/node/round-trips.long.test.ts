@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { READY_TIMEOUT_MS } from '../api/http/options.js';
 import { inWorld } from '../testing/joining/joining-world.js';
+import { infoOf } from './server.js';
 
 test('members, health and metrics show round trips, and health warns of a long one', () =>
   inWorld(async (world) => {
@@ -30,4 +32,24 @@ test('members, health and metrics show round trips, and health warns of a long o
       warnings[0],
       'node 1 (10.0.0.1:2380): a round trip to node 2 takes 110 ms, which is more than a third of electionTimeoutMs (300 ms), so elections can fail. Set electionTimeoutMs to 600 and gossipPreset to wan on all nodes, and restart them one by one',
     );
+  }));
+
+test('nodes that are 400 ms apart are ready with the timeouts that health advises', () =>
+  inWorld(async (world) => {
+    const options = { heartbeatMs: 100, electionTimeoutMs: 2000, gossipPreset: 'wan' } as const;
+    const nodes = await world.cluster(3, options);
+    world.network.delayMs = 200;
+    await world.pass(20_000);
+    // The checks begin at different times, so some of them find a round running.
+    const checks: Promise<string>[] = [];
+    for (let round = 0; round < 20; round += 1) {
+      for (const node of nodes)
+        checks.push(
+          infoOf(node)
+            .checkReady(READY_TIMEOUT_MS)
+            .then(() => 'ok', String),
+        );
+      await world.pass(70);
+    }
+    assert.deepEqual(new Set(await world.drive(Promise.all(checks))), new Set(['ok']));
   }));

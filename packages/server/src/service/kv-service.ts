@@ -561,7 +561,10 @@ export interface NodeInfo {
   status(): NodeStatus;
   /** Resolves after a successful linearizable read, rejects with a `KvorumError` otherwise. */
   checkServing(timeoutMs: number): Promise<void>;
-  /** For `/readyz`: also rejects while the node catches up after its start, or waits for repairs as a new node. */
+  /**
+   * For `/readyz`: also rejects while the node catches up after its start, or waits for repairs as a new node. The time
+   * that a read spends between the nodes is added to `timeoutMs`.
+   */
   checkReady(timeoutMs: number): Promise<void>;
   /** {@link ShardStatus.historyId} of the default keyspace, without the cost of a status. */
   historyId(): number;
