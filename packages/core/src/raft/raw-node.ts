@@ -21,7 +21,7 @@ import type { Message } from './message.js';
 import { isResponse, isStorageMessage } from './message.js';
 import { type ProposalResult, proposeHere } from './proposal.js';
 import { RaftState } from './raft-state.js';
-import { type ReadIndexResult, requestOwnRead } from './read-index.js';
+import { isOnlyVoter, type ReadIndexResult, requestOwnRead } from './read-index.js';
 import type { Ready } from './ready.js';
 import { resumeAwaiting, sendSnapshot } from './replication.js';
 import { becomeFollower } from './roles.js';
@@ -215,6 +215,11 @@ export class RawNode {
    */
   get unconfirmedReadIndex(): LogIndex | undefined {
     return this.#state.hasCommittedInTerm ? this.#state.raftLog.committed : undefined;
+  }
+
+  /** Whether this node alone is a quorum. Then {@link unconfirmedReadIndex} needs no confirmation. */
+  get isOnlyVoter(): boolean {
+    return isOnlyVoter(this.#state);
   }
 
   /**

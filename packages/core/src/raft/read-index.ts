@@ -74,7 +74,10 @@ function enqueue(state: RaftState, request: ReadRequest): ReadIndexResult {
 
 /** Whether no confirmation is needed: this node alone is a quorum, or uses lease-based reads. */
 function needsNoRound(state: RaftState): boolean {
-  if (state.config.readOnly === 'leaseBased') return true;
+  return state.config.readOnly === 'leaseBased' || isOnlyVoter(state);
+}
+
+export function isOnlyVoter(state: RaftState): boolean {
   return state.tracker.isSingleton && state.tracker.voterIds[0] === state.id;
 }
 

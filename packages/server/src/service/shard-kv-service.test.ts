@@ -45,6 +45,7 @@ class Rig {
         const hold = mayUseLease ? this.holds.shift() : undefined;
         queueMicrotask(() => onReady(undefined, hold));
       },
+      mayReadAtOnce: () => false,
       machine: () => this.unreadable ?? this.machine,
       stalenessMs: () => this.stalenessMs,
       now: () => ({ shardMs: 0, keyMs: 0 }),

@@ -86,6 +86,7 @@ export class ShardReader {
     if (refusal !== undefined) return Promise.reject(refusal);
     if (options.consistency === 'serializable') return this.#readAtOnce(undefined, reading);
     if (options.maxStalenessMs !== undefined) return this.#readAtOnce(options.maxStalenessMs, reading);
+    if (this.#shard.mayReadAtOnce()) return this.#readAtOnce(undefined, reading);
     const limitMs = timeoutMs ?? this.#requestTimeoutMs;
     // Not an async function, whose frame would be a large part of the garbage of a get.
     return this.#allowed(limitMs, true).then((hold) =>

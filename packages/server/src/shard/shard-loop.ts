@@ -13,6 +13,7 @@ import { waitUntil } from '../env/wait-until.js';
 import type { Refusal } from '../transport/handshake-codec.js';
 import type { NodeLog, ShardAppend } from './log/node-log.js';
 import { PeerInbox, type ReceiveSnapshot } from './peer-inbox.js';
+import { ReadsAtOnce } from './reads/reads-at-once.js';
 import type { Replica } from './replica.js';
 import { ShardRequests } from './shard-requests.js';
 import { StalledDisk } from './stalled-disk.js';
@@ -58,6 +59,7 @@ const STALLS_FORGIVEN_MAX = 3;
 export class ShardLoop {
   /** Messages from other nodes. */
   readonly inbox: PeerInbox;
+  readonly readsAtOnce: ReadsAtOnce;
   /** Whether this node has known a leader of any shard since its start. */
   hasHadLeader = false;
   /** When a shard last lost or got a leader, and when a connection to another node was last lost or made. */
@@ -87,6 +89,7 @@ export class ShardLoop {
     this.#deps = deps;
     this.#options = options;
     this.inbox = new PeerInbox(this, deps);
+    this.readsAtOnce = new ReadsAtOnce(deps.clock);
     this.#stalledDisk = new StalledDisk(deps.nodeLog, options);
     this.#lastTickMs = deps.clock.nowMs();
     this.#timer = deps.clock.setInterval(options.tickMs, () => this.#tick());

@@ -87,6 +87,18 @@ export class ShardRequests {
   }
 
   /**
+   * Whether a client's read can skip {@link readBarrier}, if it reads before it returns or awaits. The only voter needs
+   * no heartbeats, but it must have applied an entry of its own term: a crash loses the newest commit index.
+   */
+  mayReadAtOnce(): boolean {
+    const { raw, time, isPaused } = this.#replica;
+    if (!raw.isOnlyVoter || isPaused || !time.hasCaughtUp) return false;
+    const machine = this.machine();
+    if (typeof machine === 'string' || machine.appliedIndex < (raw.unconfirmedReadIndex ?? Infinity)) return false;
+    return this.#loop.readsAtOnce.take();
+  }
+
+  /**
    * The replica's state, or why it cannot be read now. Valid until the next turn, because a snapshot may replace it.
    * @param isOfPast for a revision that this replica has served or written, which a split does not change
    */

@@ -42,6 +42,7 @@ export class MemorySystemShard {
     return {
       propose: (command, _timeoutMs, onResult) => this.#propose(replica, command, onResult),
       hasLeader: () => true,
+      mayReadAtOnce: () => false,
       readBarrier: (_timeoutMs, onReady) =>
         this.#later(() => {
           this.#catchUp(replica, this.#log.length);
