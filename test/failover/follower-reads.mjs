@@ -1,4 +1,4 @@
-/** Checks that the client spreads its reads over the followers, also over one that was killed. */
+/** Checks that a client under load spreads its reads over the followers, also over one that was killed. */
 import { until } from '../lib/until.mjs';
 
 /** The client avoids a killed node for a while. */
@@ -11,7 +11,7 @@ export async function checkFollowerReads({ client, cluster, readers, problems },
   const followers = cluster.nodes.map(({ address }) => address).filter((address) => address !== leaderAddress);
   const early = countReads(client);
   const areUsed = await until(RETURN_MS_MAX, async () => {
-    await readers.run({ readers: 1, readsMax: 10 });
+    await readers.run({ readers: READERS, readsMax: 10 * READERS });
     return followers.every((address) => early(address) > 0) || undefined;
   });
   if (!areUsed) problems.report('reads', `not all followers get reads within ${RETURN_MS_MAX} ms`);

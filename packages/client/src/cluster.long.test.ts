@@ -56,7 +56,7 @@ async function clusterWithClient(t: TestContext): Promise<Cluster> {
   };
 }
 
-test('writes go to the leader, reads to followers, with one known address', async (t) => {
+test('writes go to the leader, and many reads to followers, with one known address', async (t) => {
   const { addresses, leadership } = await clusterWithClient(t);
   /** How many calls a new client sends to each server. */
   const sent = async (): Promise<readonly ServerStats[]> => {
@@ -64,7 +64,8 @@ test('writes go to the leader, reads to followers, with one known address', asyn
     t.after(() => client.close());
     for (let at = 0; at < 20; at += 1) {
       await client.set('key', String(at));
-      assert.equal((await client.get('key'))?.text(), String(at), 'a follower reads what was acknowledged');
+      for (const row of await Promise.all(Array.from({ length: 8 }, () => client.get('key'))))
+        assert.equal(row?.text(), String(at), 'a follower reads what was acknowledged');
     }
     return client.stats().servers;
   };
@@ -76,7 +77,7 @@ test('writes go to the leader, reads to followers, with one known address', asyn
   assert.deepEqual(servers.map(({ address }) => address).sort(), [...addresses].sort());
   const leader = addresses[before.id - 1];
   for (const { address, reads, writes } of servers) {
-    assert.ok(address === leader || (reads >= 8 && writes <= 2), `leader ${leader}: ${JSON.stringify(servers)}`);
+    assert.ok(address === leader || (reads >= 64 && writes <= 2), `leader ${leader}: ${JSON.stringify(servers)}`);
   }
 });
 

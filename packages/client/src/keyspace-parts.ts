@@ -78,6 +78,7 @@ export class KeyspaceParts {
       keyspace,
       clock: upkeep.clock,
       dispatcher: { submit },
+      readLoad: servers.readLoad,
       isOrdered: true,
       isStep: false,
       isSharded,

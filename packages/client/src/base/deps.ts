@@ -2,6 +2,7 @@
  * What a client needs from its environment: clock, random numbers, connections. The real ones are in `src/node`; the
  * simulator passes its own. Types only.
  */
+import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 
 /** A timer. `cancel` is idempotent, and has no effect after the timer has run. */
 export interface Scheduled {
@@ -77,6 +78,8 @@ export interface Channel {
    * ends.
    */
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array>;
+  /** Only a node in this process has it: `unary` for a get, without a message. The caller must copy the value. @internal */
+  get?(request: GetRequest, options: AttemptOptions): Promise<GetResponse>;
   /** One request, many responses. Leaving the loop, or aborting the signal, ends the call. */
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array>;
   /** From now on several keyspaces use this channel, so calls that stall must not keep others waiting. Optional. */

@@ -173,6 +173,9 @@ export function ownRow(row: KeyValue): KeyValue {
 }
 
 /** Copies the value, because a view of it would keep the whole response in memory. */
-export function keyValueOf(key: Uint8Array, response: Omit<GetResponse, 'expiresAtMs' | 'hasLease'>): KeyValue {
+export function keyValueOf(
+  key: Uint8Array,
+  response: Omit<GetResponse, 'expiresAtMs' | 'hasLease' | 'isBusy'>,
+): KeyValue {
   return new KeyValue(key, copyOf(response.value), response, response.revision, response.ttlMs);
 }

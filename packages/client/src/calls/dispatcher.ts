@@ -4,7 +4,8 @@
  * makes messages larger, not more frequent. Retries go through the same queue. A write is never retried if the servers
  * could apply it twice. In a sharded keyspace, calls wait in `ShardQueues` instead.
  *
- * Longer than 400 lines because sending, answering, retrying and ending a call all change the same queues and timers.
+ * Longer than 600 lines because a call can leave in a batch, in a stream or without a message, and answering, retrying
+ * and ending it change the same queues and timers in each case.
  */
 import type { BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
@@ -37,7 +38,7 @@ import { cancelledError, errorOf, isInDoubt, timeoutError } from './call-errors.
 import { Deadlines } from './deadlines.js';
 import { type CallQueue, type LaneQueues, laneQueues } from './call-queue.js';
 import { KeyOrder } from './key-order.js';
-import { messageOf } from './messages.js';
+import { getRequest, messageOf } from './messages.js';
 import { type GetOperation, isOfHistory, isRead, type Operation, txnMethod } from './operation.js';
 import { sendWithProbes } from './probes.js';
 import { decideRetry, limitOfAttempt, listFailure, nextForStale } from './retry.js';
@@ -213,13 +214,38 @@ export class Dispatcher {
       operation.kind === 'write'
         ? operation.isOrdered && this.startingWatches.hold(operation, this.#resume)
         : operation.earlier !== undefined;
-    if (isHeld) return;
+    if (isHeld || (operation.kind === 'get' && this.#getDirectly(operation))) return;
     const server = operation.kind === 'list' ? operation.list.server : undefined;
     if (server?.isAnswering === true && this.#servers.endpoints.includes(server))
       return void this.#send(server, operation.lane, [operation]);
     this.#queueFor(operation).push(operation);
     this.#submitted += 1;
     this.#flushSoon();
+  }
+
+  /** Gives a get to a node in this process, without a queue or a message. Returns false if it needs those. */
+  #getDirectly(get: GetOperation): boolean {
+    const { lane } = get;
+    const { endpoints } = this.#servers;
+    const endpoint = endpoints.length === 1 ? endpoints[0] : undefined;
+    const channel = endpoint?.channel;
+    if (endpoint === undefined || channel?.get === undefined) return false;
+    // A burst goes on in batches, which later gets must not pass for ever.
+    const queue = this.#queues[lane];
+    if (queue.length > 0 || endpoint.inFlight[lane] >= UNBATCHED_IN_FLIGHT_MAX) return false;
+    get.isInFlight = true;
+    channel.get(getRequest(get, this.#keyspace), this.#beginAttempt(endpoint, lane, [get])).then(
+      (response) => {
+        endpoint.inFlight[lane] -= 1;
+        endpoint.succeeded();
+        if (queue.length > 0) this.#flushSoon();
+        if (get.isSettled) return;
+        get.resolve(response);
+        this.#settle(get);
+      },
+      (cause: unknown) => this.#failed(endpoint, lane, [get], cause),
+    );
+    return true;
   }
 
   #readFor(key: Uint8Array, gets: readonly GetOperation[]): void {

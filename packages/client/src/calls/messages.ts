@@ -55,8 +55,9 @@ function batchOperation(operation: Operation, keyspace: string): Init<BatchOpera
   }
 }
 
-function getRequest({ key, read, staleAnswers }: GetOperation, keyspace: string): Init<GetRequest> {
-  return { key, keyspace, allowMissing: true, ...readAfter(read, staleAnswers) };
+export function getRequest({ key, read, staleAnswers }: GetOperation, keyspace: string): GetRequest {
+  const { consistency, maxStalenessMs, revision } = readAfter(read, staleAnswers);
+  return { key, keyspace, allowMissing: true, consistency, maxStalenessMs, revision };
 }
 
 export function listRequest({

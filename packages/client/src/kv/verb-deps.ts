@@ -3,6 +3,7 @@ import type { Closer } from '../base/closer.js';
 import type { ClientClock } from '../base/deps.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { Operation } from '../calls/operation.js';
+import type { ReadLoad } from '../servers/read-load.js';
 import type { CallOptions } from './call-options.js';
 
 /** What a call needs from its client. */
@@ -10,6 +11,8 @@ export interface VerbDeps {
   readonly keyspace: string;
   readonly clock: Pick<ClientClock, 'nowMs'>;
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined, level?: number): void };
+  /** Undefined if there is no choice of servers. */
+  readonly readLoad?: ReadLoad;
   /** Whether calls on a key keep their order. Locks, queues and rate limits have their own, and must not wait. */
   readonly isOrdered: boolean;
   /** Whether these calls are steps of other calls, so that they go on while the `Kv` is closing. */

@@ -49,7 +49,7 @@ export function preferServer<C extends Candidate>(
  *
  * Writes, and reads that need newer data, prefer the leader. Other reads prefer followers in the same zone, then a leader
  * there, then other followers, then a leader elsewhere. Next come servers without a replica, then those that are
- * disconnected from the cluster, then unlisted addresses.
+ * disconnected from the cluster, then unlisted addresses. Under a light load, gets skip this choice (`read-load.ts`).
  *
  * That order applies first to servers that answer, then to those that have stopped answering. After them come servers
  * that report a problem, servers that have never answered, and servers that failed recently (earliest end of backoff
@@ -68,6 +68,11 @@ export function pickServer<C extends Candidate>(
 /** Whether the server has a replica and is not avoided. It may never have answered. */
 export function mayServe(candidate: Candidate, request: PickRequest): boolean {
   return preferenceOf(candidate, request) < FORWARDING;
+}
+
+/** Whether the server leads the shard, or without one the keyspace. */
+export function leads(candidate: Candidate, shard: Shard | undefined): boolean {
+  return shard === undefined ? candidate.info?.isLeader === true : shard.leader === candidate;
 }
 
 /** Whether a call can go to this server at once, while the `preferred` one is being probed. */
@@ -119,7 +124,7 @@ function preferenceOf(candidate: Candidate, { lane, zone, nowMs, shard }: PickRe
   if (!(isOfOurCluster ?? info !== undefined)) return UNKNOWN_SERVER;
   if (nowMs < (shard?.avoidUntilMs(candidate) ?? avoidUntilMs)) return AVOIDED;
   if (info === undefined) return 6;
-  const isLeader = shard === undefined ? info.isLeader : shard.leader === candidate;
+  const isLeader = leads(candidate, shard);
   const isForwarding = shard === undefined ? candidate.isForwarding : !isLeader && !isAmong(shard.replicas, candidate);
   if (isForwarding === true) return info.isConnected ? FORWARDING : 5;
   if (!prefersFollowers(lane)) return isLeader ? 0 : info.isConnected ? 1 : 5;

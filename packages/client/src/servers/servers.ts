@@ -8,6 +8,7 @@ import { endsHistory, type Failure, isOfServer, isTooStale } from './failure.js'
 import { type History, historyChanged, keyspaceReplaced } from './history.js';
 import { nearServers } from './near-servers.js';
 import { equalsOf, isGoodEnough, mayServe, type PickRequest, pickServer, preferServer } from './picker.js';
+import { ReadLoad } from './read-load.js';
 import { emptyServerList, hasLeader, isOtherCluster, newerList, type ServerList, withLeader } from './server-list.js';
 import { type Shard, ShardMap } from './shard-map.js';
 
@@ -43,6 +44,7 @@ export class Servers {
   readonly keyspace: string;
   /** Whether the keyspace is not `default`: it can be dropped, and some servers may have no replica of it. */
   readonly isNamed: boolean;
+  readonly readLoad = new ReadLoad();
   /** Those of the client's main keyspace, which own the connections. */
   readonly #main: Servers;
   readonly #channels: Channels;
@@ -173,6 +175,9 @@ export class Servers {
     this.#turns[lane] += 1;
     const request = this.#request(lane, shard);
     const endpoints = this.#candidates(request);
+    const leader = this.readLoad.leaderFor(endpoints, request, this.featureLevel);
+    if (leader?.isAnswering === true && hasRoom(leader)) return leader;
+    if (leader !== undefined && leader.isAnswering !== true) this.#isAwaited(leader);
     const preferred = preferServer(endpoints, request, hasRoom);
     if (preferred === undefined || preferred.isAnswering === true) return preferred;
     const endpoint = pickServer(endpoints, request, hasRoom);

@@ -52,6 +52,8 @@ export class FakeCluster implements Connections {
   term = 1;
   clusterId = 1n;
   featureLevel = 8;
+  /** The servers that say in the answer to a single get that they are busy. */
+  busy: readonly string[] = [];
   /** The history of each server; 0 for none. It refuses calls for another. */
   historyOf: (address: string) => number = () => 0;
   /** The role of a server that does not lead. */
@@ -145,9 +147,10 @@ export class FakeCluster implements Connections {
 
   #execute({ address, path, request }: FakeCall): Uint8Array | KvorumError {
     try {
-      return path === kvMethods.getServers.path
-        ? this.#servers(address)
-        : this.store.handle(path, request, this.historyOf(address), this.featureLevel);
+      if (path === kvMethods.getServers.path) return this.#servers(address);
+      const answer = this.store.handle(path, request, this.historyOf(address), this.featureLevel);
+      if (path !== kvMethods.get.path || !this.busy.includes(address)) return answer;
+      return kvMethods.get.response.encode({ ...kvMethods.get.response.decode(answer), isBusy: true });
     } catch (error) {
       if (error instanceof KvorumError) return error;
       throw error;

@@ -1,6 +1,7 @@
 /**
  * Connects a client to a node in the same process: the node's gRPC methods, called without a connection. So a program
- * gets the same results, errors and retries with an embedded node as with a remote one.
+ * gets the same results, errors and retries with an embedded node as with a remote one. A get skips the messages, too,
+ * because they would cost more than the read.
  */
 import { hostname } from 'node:os';
 import type { AttemptOptions, Channel, ClientDeps, ClientOptions } from '@kvorum/client';
@@ -15,21 +16,24 @@ import {
   Status,
 } from '@kvorum/grpc';
 import { historyIdHeader } from '@kvorum/protocol';
+import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import { resolveClientOptions, type ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { kvStatus } from '../api/grpc/kv-errors.js';
-import { kvRows } from '../api/grpc/kv-service-table.js';
+import { getResponse, kvRows } from '../api/grpc/kv-service-table.js';
+import { readOptions } from '../api/grpc/requests.js';
 import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
 import { clientClock } from '../env/client-clock.js';
 import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { Server } from '../node/server.js';
-import type { Execute } from '../service/execute.js';
+import type { Execute, Origin } from '../service/execute.js';
 import type { Admission } from '../service/gate/admission.js';
 import { Ticket } from '../service/gate/ticket.js';
 import { noChecks } from '../service/authorizer.js';
 import { defaultLimits } from '../service/request-limits.js';
 import type { NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
+import { operations } from '../service/operations/operations.js';
 
 /** The name of the client's only server, for errors. */
 export const ADDRESS = 'this node';
@@ -88,6 +92,7 @@ class OwnChannel implements Channel {
   readonly #calls: ServedCalls;
   readonly #deps: ServedCallsDeps;
   readonly #methods: ServiceTable;
+  readonly #origin: Origin = { api: 'grpc', connection: this, audited: undefined };
 
   constructor(calls: ServedCalls, methods: ServiceTable) {
     this.#calls = calls;
@@ -105,6 +110,35 @@ class OwnChannel implements Channel {
       if (starting !== undefined) await starting;
       return method.response.encode(await method.handle(method.request.decode(request), call));
     } catch (cause) {
+      throw this.#answer(cause);
+    }
+  }
+
+  /** The steps of {@link unary} that matter in this process: the gate, and `execute`. */
+  async get(
+    request: GetRequest,
+    { timeoutMs, answerMarginMs = 0, historyId = 0 }: AttemptOptions,
+  ): Promise<GetResponse> {
+    const { execute, gate } = this.#deps;
+    const { keyspace, key } = request;
+    const leftMs = timeoutMs === undefined ? undefined : timeoutMs - answerMarginMs;
+    const place = gate?.enter(this, 1, key.length, leftMs);
+    const call = {
+      keyspace,
+      caller: 'local',
+      timeoutMs: leftMs,
+      historyId: keyspace === '' || historyId === 0 ? undefined : String(historyId),
+      origin: this.#origin,
+      place,
+    } as const;
+    try {
+      const starting = place?.started();
+      if (starting !== undefined) await starting;
+      const result = await execute(operations.get, { key, options: readOptions(request) }, call);
+      place?.end(true);
+      return getResponse(result);
+    } catch (cause) {
+      place?.end(false);
       throw this.#answer(cause);
     }
   }

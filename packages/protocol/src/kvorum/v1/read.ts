@@ -100,6 +100,8 @@ export interface GetResponse {
   readonly expiresAtMs: number;
   /** List with `lifetimes`: the key is deleted with a lease. */
   readonly hasLease: boolean;
+  /** Get: the node had many other calls open. A client that reads from the leader should use the followers for a while. */
+  readonly isBusy: boolean;
 }
 
 const emptyGetResponse: GetResponse = {
@@ -113,6 +115,7 @@ const emptyGetResponse: GetResponse = {
   ttlMs: 0,
   expiresAtMs: 0,
   hasLease: false,
+  isBusy: false,
 };
 
 export function encodeGetResponse(message: Init<GetResponse>): Uint8Array {
@@ -121,6 +124,7 @@ export function encodeGetResponse(message: Init<GetResponse>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetResponse(writer: ProtoWriter, message: Init<GetResponse>): void {
+  if (message.isBusy) writer.bool(192, message.isBusy);
   if (message.hasLease) writer.bool(184, message.hasLease);
   if (message.expiresAtMs) writer.uint64Number(176, message.expiresAtMs);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
@@ -148,6 +152,7 @@ export function readGetResponse(reader: ProtoReader, base: GetResponse = emptyGe
   let ttlMs = base.ttlMs;
   let expiresAtMs = base.expiresAtMs;
   let hasLease = base.hasLease;
+  let isBusy = base.isBusy;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -161,10 +166,11 @@ export function readGetResponse(reader: ProtoReader, base: GetResponse = emptyGe
       case 96: ttlMs = reader.uint64Number(); break;
       case 176: expiresAtMs = reader.uint64Number(); break;
       case 184: hasLease = reader.bool(); break;
+      case 192: isBusy = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, value, createRevision, modRevision, version, revision, more, ttlMs, expiresAtMs, hasLease };
+  return { key, value, createRevision, modRevision, version, revision, more, ttlMs, expiresAtMs, hasLease, isBusy };
 }
 
 /** Lists the keys that begin with `prefix` and are in [start, end). */

@@ -31,6 +31,7 @@ test('set, get and delete a key; afterwards it is not found', async (t) => {
     ttlMs: 0,
     expiresAtMs: 0,
     hasLease: false,
+    isBusy: false,
   });
   assert.deepEqual(await client.call(KV, 'Delete', { key }), { ok: true, deleted: 1, revision: 3 });
   assert.deepEqual(await client.call(KV, 'Delete', { key }), { ok: true, deleted: 0, revision: 3 });

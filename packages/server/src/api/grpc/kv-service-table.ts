@@ -2,6 +2,7 @@
  * The methods of kvorum.v1.KV. Byte fields of a unary request are only valid until the first `await`, so fields that
  * are needed later are copied.
  */
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { SESSION_IDLE_MS, SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import { type Init, KvorumError, errorDetail, grpcStatus } from '@kvorum/protocol';
 import type {
@@ -105,7 +106,12 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
 function getKey(request: GetRequest, call: MethodCall, budget?: GetOptions['budget']): Converted<Init<GetResponse>> {
   const { consistency = 'linearizable', maxStalenessMs, revision } = readOptions(request);
   const options = { consistency, maxStalenessMs, revision, budget };
-  const respond = request.allowMissing ? getResponse : foundResponse;
+  const { allowMissing } = request;
+  const { isBusy } = call;
+  const respond = (result: GetResult): GetResponse => {
+    if (result.kv === undefined && !allowMissing) throw keyNotFound(result.revision);
+    return getResponse(result, isBusy);
+  };
   const key = request.key.slice();
   return Converted.of(call.execute(operations.get, request.keyspace, { key, options }), respond);
 }
@@ -195,15 +201,24 @@ function failedResult(error: KvorumError): Init<BatchResult> {
   return { code, message, error: errorDetail(error) };
 }
 
-function foundResponse(result: GetResult): Init<GetResponse> {
-  if (result.kv === undefined) throw keyNotFound(result.revision);
-  return getResponse(result);
-}
+const noRow = { key: EMPTY_BYTES, value: EMPTY_BYTES, createRevision: 0, modRevision: 0, version: 0 };
 
-function getResponse({ kv, revision, ttlMs = 0 }: GetResult): Init<GetResponse> {
-  if (kv === undefined) return { version: 0, revision };
-  const { key, value, createRevision, modRevision, version } = kv;
-  return { key, value, createRevision, modRevision, version, revision, ttlMs };
+/** It has all fields, because the client of an embedded node gets it without encoding. */
+export function getResponse({ kv, revision, ttlMs = 0 }: GetResult, isBusy = false): GetResponse {
+  const { key, value, createRevision, modRevision, version } = kv ?? noRow;
+  return {
+    key,
+    value,
+    createRevision,
+    modRevision,
+    version,
+    revision,
+    ttlMs,
+    isBusy,
+    more: false,
+    expiresAtMs: 0,
+    hasLease: false,
+  };
 }
 
 /** The key did not exist at `revision`. */

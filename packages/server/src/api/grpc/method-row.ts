@@ -40,6 +40,8 @@ export interface MethodCall extends StreamReceiver, Receiver {
   readonly limits: RequestLimits;
   /** How long the last sync of the log took; 0 if unknown. */
   readonly lastSyncMs: number;
+  /** Whether the node runs so many other calls that reads should be spread over the replicas. */
+  readonly isBusy: boolean;
   /** Both throw UNAVAILABLE before the node has joined its cluster. */
   readonly auth: Authenticator;
   readonly admin: RightsAdmin;

@@ -44,6 +44,9 @@ import {
 import { OpenLists } from './open-lists.js';
 import { keyspaceOf } from './requests.js';
 
+/** A node is busy for a call if its other calls have this many operations running. */
+export const BUSY_OPERATIONS = 16;
+
 export interface ServedCallsDeps {
   readonly execute: Execute;
   readonly info: ServedInfo;
@@ -218,6 +221,10 @@ class ServedCall implements MethodCall, Origin {
 
   get lastSyncMs(): number {
     return this.#calls.deps.services?.metrics?.wal.lastSyncMs ?? 0;
+  }
+
+  get isBusy(): boolean {
+    return (this.#calls.deps.gate?.runningOperations ?? 0) - (this.place?.operations ?? 0) >= BUSY_OPERATIONS;
   }
 
   get limits(): RequestLimits {

@@ -42,7 +42,10 @@ test('a transaction compares, writes at one revision and reads its own writes; a
   const { revision } = first;
   const set = { ok: true, createRevision: revision, version: 1, revision };
   const row = { key, value: bytes('1'), createRevision: revision, modRevision: revision, version: 1, revision };
-  const get = { keys: [{ ...row, more: false, ttlMs: 0, expiresAtMs: 0, hasLease: false }], more: false };
+  const get = {
+    keys: [{ ...row, more: false, ttlMs: 0, expiresAtMs: 0, hasLease: false, isBusy: false }],
+    more: false,
+  };
   assert.deepEqual(first, {
     succeeded: true,
     readsCompacted: false,
