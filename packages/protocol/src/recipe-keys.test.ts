@@ -26,7 +26,12 @@ test('keys have the names that released versions use, and are recognized below a
 
 test('the parts of a key are read back', () => {
   assert.deepEqual(['locks/a', 'app:queues/locks/', 'blocks/a'].map(keys.prefixBeforeRecipe), ['', 'app:', undefined]);
-  assert.deepEqual([`locks/a/${CANDIDATE}`, 'locks/a/b'].map(keys.leaseOfCandidate), [255n, undefined]);
+  const ids = [CANDIDATE, keys.soleCandidateId(255n), '00000000000000ff', 'b'];
+  assert.deepEqual(
+    ids.map((id) => keys.leaseOfCandidate(`locks/a/${id}`)),
+    [255n, 255n, undefined, undefined],
+  );
+  assert.equal(keys.isClaimOrJobKey(`locks/a/${keys.soleCandidateId(255n)}`), true);
   assert.deepEqual(['a/ids/x', 'a/jobs/dead/x', 'a/other/x'].map(keys.queueNameIn), ['a', 'a/jobs', undefined]);
   assert.equal(keys.unescapeName(keys.escapeName('a/%2F%25')), 'a/%2F%25');
 });

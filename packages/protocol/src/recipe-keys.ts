@@ -62,7 +62,12 @@ export function queueKey(prefix: string, part: QueuePart, name = ''): string {
   return `${prefix}${part}/${name}`;
 }
 
-/** A number follows this in the id of each candidate with that lease. */
+/** The id of a lock's candidate that has found no other key. It needs no entry in the index. */
+export function soleCandidateId(leaseId: bigint): string {
+  return `${sortableHex(leaseId)}-0`;
+}
+
+/** A number follows this in the id of each other candidate with that lease. */
 export function candidateIdPrefix(leaseId: bigint): string {
   return `${INDEXED}${sortableHex(leaseId)}-`;
 }
@@ -99,7 +104,7 @@ const anyOf = (patterns: readonly string[]): string => `(?:${patterns.join('|')}
 const NAME = '.{1,1000}';
 const LEASE = '[0-9a-f]{16}';
 const beforeFolder = new RegExp(`^(|.*?[/:._-])${anyOf(Object.values(recipeFolders))}`, 's');
-const indexedCandidate = new RegExp(`/${INDEXED}(${LEASE})-\\d+$`);
+const ownCandidate = new RegExp(`/${INDEXED}?(${LEASE})-\\d+$`);
 const inQueue = new RegExp(`^(.+)/${anyOf(queueParts)}/[^/]+$`, 's');
 const beforePart = new RegExp(
   `^(?:|.*?[^a-z\\d])${recipeFolders.queue}${NAME}/(?=${anyOf([...queueParts, 'look'])}/[^/]*$)`,
@@ -119,9 +124,9 @@ export function prefixBeforeRecipe(key: string): string | undefined {
   return beforeFolder.exec(key)?.[1];
 }
 
-/** The lease in the key of a candidate that is in the index. */
+/** The lease in the key of a candidate. Undefined for the keys of etcd's Lock service and of early versions. */
 export function leaseOfCandidate(key: string): bigint | undefined {
-  const hex = indexedCandidate.exec(key)?.[1];
+  const hex = ownCandidate.exec(key)?.[1];
   return hex === undefined ? undefined : BigInt(`0x${hex}`);
 }
 

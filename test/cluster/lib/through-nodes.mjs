@@ -75,7 +75,7 @@ export class ThroughNodes {
       await step('lists of the old client', this.#requireRowsBothWays(oldKv));
       await step('lists of this client', this.#requireRowsBothWays(newKv));
       await step('a lock of the old client', requireExclusion(`{${tag}}`, oldKv, newKv));
-      await step('a lock of this client', requireExclusion(`{${tag}}`, newKv, oldKv));
+      await step('a lock of this client', requireExclusion(`{${tag}}`, newKv, oldKv, { isOneKey: true }));
       await step('jobs for the old client', requireJobs(`{${tag}}`, newKv, oldKv));
       await step('jobs for this client', requireJobs(`{${tag}}`, oldKv, newKv));
     };
@@ -179,10 +179,12 @@ async function clientOfOneNode(library, address) {
 }
 
 /** While `holder` has the lock, `other` is refused, and then waits in line. It gets the lock only by the release. */
-async function requireExclusion(name, holder, other) {
+export async function requireExclusion(name, holder, other, { isOneKey = false } = {}) {
   // A client takes a free lock in another way if it has a lease from an earlier one.
   for (const kv of [other, holder]) await kv.withLock(`${name}before`, () => undefined);
   const held = await holder.lock(name);
+  const entries = await holder.count({ prefix: `lock-order/${name}/` });
+  assert.equal(entries, isOneKey ? 0 : 1, "the entries in the index show the form of the holder's lock");
   await assert.rejects(other.lock(name, { wait: 0 }), { code: 'CONDITION_FAILED' });
   let isReleased = false;
   const follow = ({ token }) => assert.ok(isReleased && token > held.token, 'the waiter comes after the holder');

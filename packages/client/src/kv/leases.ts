@@ -16,8 +16,10 @@ import type { Bytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
+import { Ending } from '../base/ending.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import type { Duration } from '../base/quantity.js';
+import { scheduleShared } from '../base/shared-timers.js';
 import { traceMethods } from '../base/spans.js';
 import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, durationMs, timeoutOf } from './call-options.js';
@@ -139,6 +141,13 @@ export class Leases {
       if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART))
         return this.#keep(owner, id, ttlMs, sent, verbs);
     }
+  }
+
+  /** For the one recipe that uses a lease: calls `onEnd` when its signal aborts, or at once if it has. */
+  static onEnd(lease: Lease, onEnd: () => void): void {
+    const { lost } = kept(lease);
+    if (lost.isEnded) onEnd();
+    else lost.onEnd = onEnd;
   }
 
   /** Stops the keep-alives of a lease without revoking it. Its signal aborts with `reason`. */
@@ -267,7 +276,7 @@ class KeptLease implements Lease {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly #deps: KeptLeaseDeps;
-  readonly #lost = new AbortController();
+  readonly lost = new Ending();
   /** Starts the next keep-alive, or the next attempt to revoke. Undefined while a keep-alive is in flight. */
   #timer: Scheduled | undefined = undefined;
   /** Ends the attempts to revoke a lease that has run out. */
@@ -287,7 +296,7 @@ class KeptLease implements Lease {
   }
 
   get signal(): AbortSignal {
-    return this.#lost.signal;
+    return this.lost.signal;
   }
 
   get lived(): Moment {
@@ -346,10 +355,10 @@ class KeptLease implements Lease {
 
   /** Stops the keep-alives. Idempotent. */
   end(reason: unknown): void {
-    if (this.#lost.signal.aborted) return;
+    if (this.lost.isEnded) return;
     this.#timer?.cancel();
     this.#deps.onEnd();
-    this.#lost.abort(reason);
+    this.lost.end(() => reason);
   }
 
   /** Idempotent. */
@@ -361,7 +370,7 @@ class KeptLease implements Lease {
 
   /** The lease has run out. It is revoked only after its whole ttl, so that its holder keeps the time to stop. */
   #abandon(failure?: unknown): void {
-    if (this.#lost.signal.aborted) return;
+    if (this.lost.isEnded) return;
     const revoking = new AbortController();
     this.#revoking = revoking;
     this.#deps.abandoned.add(this);
@@ -390,9 +399,10 @@ class KeptLease implements Lease {
 
   /** @param failure why the last keep-alive failed, if it did */
   #keepAliveIn(delayMs: number, failure?: unknown): void {
-    if (this.#lost.signal.aborted) return;
+    if (this.lost.isEnded) return;
     this.#timer?.cancel();
-    this.#timer = this.#deps.clock.schedule(Math.max(0, delayMs), () => void this.#keepAlive(failure));
+    const periodMs = this.ttlMs * (failure === undefined ? KEEP_ALIVE_PART : PAUSE_PART);
+    this.#timer = scheduleShared(this.#deps.clock, Math.max(0, delayMs), periodMs, () => void this.#keepAlive(failure));
   }
 
   /** Never rejects. */

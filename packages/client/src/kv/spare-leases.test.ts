@@ -1,6 +1,7 @@
 /** A free lock takes the lease of a released one, and no failure leaves its key behind. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { startServer } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { Deferred } from '../base/deferred.js';
@@ -63,11 +64,13 @@ test('locks of the same turn share a message, and each has its own lease', async
   assert.deepEqual([newCalls(), (await other.leases()).length], [['Batch'], 3]);
 });
 
-test('a lock does not wait for a burst of writes of its client', async (t) => {
+test('a lock and its release do not wait for a burst of writes of its client', async (t) => {
   const { tap, kv } = await setUp(t);
   const writes = Array.from({ length: 20_000 }, (_, at) => kv.set(`burst/${at}`, ''));
   const lock = await kv.lock('a', { ttl: TTL });
-  assert.ok(tap.calls.includes('Txn') && lock.token < ((await writes.at(-1))?.revision ?? 0));
+  await lock.release();
+  const next = await kv.lock('a', { ttl: TTL });
+  assert.ok(tap.calls.includes('Txn') && next.token < ((await writes.at(-1))?.revision ?? 0));
   await Promise.all(writes);
 });
 
@@ -121,6 +124,18 @@ test('a release passes the writes that wait, and leaves other locks alone', asyn
   resume.resolve();
   assert.equal((await kept.guard(kv.txn()).commit()).succeeded, true);
   assert.equal((await failure(kv.lock('a', { ttl: TTL, wait: 0 }))).code, 'CONDITION_FAILED');
+});
+
+test('on a cluster whose writes all take 300 ms, a release still leaves its lease to the next lock', async (t) => {
+  const { tap, kv, newCalls } = await setUp(t);
+  tap.onRequest = () => setTimeout(300);
+  for (const name of ['a', 'b']) {
+    const lock = await kv.lock(name, { ttl: TTL });
+    tap.skipsTimers = false;
+    await lock.release();
+  }
+  assert.deepEqual(newCalls(), ['Txn', 'Txn', 'Txn', 'Txn']);
+  tap.onRequest = () => undefined;
 });
 
 test('a hand-over that has to wait frees the lock, and its waiter queues again', async (t) => {

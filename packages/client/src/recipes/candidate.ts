@@ -1,5 +1,6 @@
 /** One call that waits for a lock or a leadership. */
 import { Deferred } from '../base/deferred.js';
+import { Ending } from '../base/ending.js';
 import type { Lease } from '../kv/leases.js';
 import type { Registration } from './ownership-keys.js';
 
@@ -20,8 +21,7 @@ export class Candidate {
   /** The key that it takes over from an admitted candidate, instead of writing a new one. */
   readonly inherited: Registration | undefined;
   readonly outcome = new Deferred<Outcome>();
-  /** Aborts when its ownership ends. */
-  readonly ownership = new AbortController();
+  readonly ownership = new Ending();
   /** Undefined until its key is written. */
   registration: Registration | undefined = undefined;
   /** Set when it leaves. Settles when its key is gone. */

@@ -88,19 +88,17 @@ interface Term {
 
 /** One term. After the caller's signal it lasts until `run` has ended, so that no successor begins earlier. */
 async function lead(deps: RecipeDeps, { wanted, held, run, signal }: Term): Promise<'done' | 'lost'> {
-  const stop = new AbortController();
-  const listeners = [held.signal, signal].map(
-    (each) => each && deps.aborts.listen(each, () => stop.abort(each.reason)),
-  );
+  const [stop, owned] = [new AbortController(), held.ownership.signal];
+  const listeners = [owned, signal].map((each) => each && deps.aborts.listen(each, () => stop.abort(each.reason)));
   let hasResigned = false;
   const end = (): Promise<void> => {
-    hasResigned ||= !held.signal.aborted;
+    hasResigned ||= !owned.aborted;
     return held.end();
   };
-  const leadership = new Leadership(wanted, { ...held, signal: stop.signal, end });
+  const leadership = new Leadership(wanted, { ...held, ownership: stop, end });
   try {
     if (!stop.signal.aborted) await run(leadership);
-    return held.signal.aborted && !hasResigned ? 'lost' : 'done';
+    return owned.aborted && !hasResigned ? 'lost' : 'done';
   } catch (error) {
     const isStopped = stop.signal.aborted && (error === stop.signal.reason || isInterruption(error));
     if (!isStopped && !(await showsLoss(deps, leadership, error))) throw error;
@@ -108,7 +106,7 @@ async function lead(deps: RecipeDeps, { wanted, held, run, signal }: Term): Prom
   } finally {
     for (const stopListening of listeners) stopListening?.();
     // If resigning fails, the leadership expires. The end of a lost one would only wait for the outage.
-    if (!held.signal.aborted) await pause(deps, RESIGN_MS, held.end());
+    if (!owned.aborted) await pause(deps, RESIGN_MS, held.end());
   }
 }
 

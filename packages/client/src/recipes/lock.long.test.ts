@@ -93,7 +93,13 @@ async function earlierCandidate(kv: Client, name: string): Promise<() => Promise
   return () => lease.revoke();
 }
 
-for (const seed of [1, 2]) {
+// Beside the keys of longer names, a lock never counts as free.
+for (const [seed, longerNames] of [
+  [1, 20],
+  [2, 20],
+  [3, 0],
+  [4, 0],
+] as const) {
   test(`the oldest key holds the lock, whoever comes, leaves or is an earlier client (seed ${seed})`, async (t) => {
     const { start } = await programsOnNode(t);
     const kv = start();
@@ -103,10 +109,11 @@ for (const seed of [1, 2]) {
       state = (state * 48_271) % 2_147_483_647;
       return state % bound;
     };
-    for (const at of numbers(20)) await kv.set(`locks/a/${at}/of-a-longer-name`, '');
+    for (const at of numbers(longerNames)) await kv.set(`locks/a/${at}/of-a-longer-name`, '');
     const line: { leave: () => Promise<unknown>; held?: Promise<unknown>; isHeld: () => boolean }[] = [];
     for (const _ of numbers(150)) {
-      if (line.length > 0 && below(9) < 4) await line.splice(below(2) * below(line.length), 1)[0]?.leave();
+      if (line.length > 0 && below(9) < (longerNames > 0 ? 4 : 5))
+        await line.splice(below(2) * below(line.length), 1)[0]?.leave();
       else if (below(4) === 0) line.push({ leave: await earlierCandidate(kv, 'a'), isHeld: () => false });
       else {
         const giveUp = new AbortController();
@@ -125,7 +132,7 @@ for (const seed of [1, 2]) {
         };
         line.push({ leave, held, isHeld: () => isHeld });
       }
-      await untilCount(kv, 'locks/a/', 20 + line.length);
+      await untilCount(kv, 'locks/a/', longerNames + line.length);
       await line[0]?.held;
       assert.ok(line.slice(1).every(({ isHeld }) => !isHeld()));
     }

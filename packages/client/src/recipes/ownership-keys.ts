@@ -13,6 +13,9 @@
  * the name `locks/NAME` writes candidates without an entry, as early versions did. Their IDs sort before {@link INDEXED},
  * and those keys are listed.
  *
+ * A lock that is free is one such key: its candidate writes it on the condition that the lock has no other. That lease
+ * gets its entry only before it writes a second key.
+ *
  * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Its entries are only read by plain locks. That
  * of its waiters stays `new`. When the key of such an entry is gone, a plain lock lists all keys.
  *
@@ -25,6 +28,7 @@ import {
   indexKey,
   indexPrefix,
   recipePrefix,
+  soleCandidateId,
   sortableHex,
 } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../base/errors.js';
@@ -32,7 +36,7 @@ import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
 import type { CallOptions } from '../kv/call-options.js';
 import type { Lease } from '../kv/leases.js';
-import type { TxnListOptions, TxnRows } from '../kv/txn.js';
+import type { Txn, TxnBuilder, TxnListOptions, TxnRows } from '../kv/txn.js';
 import type { Keys } from './keys.js';
 import { checkName, type RecipeDeps } from './recipe.js';
 import type { StoredName } from './stored-name.js';
@@ -55,7 +59,8 @@ export interface Entry {
   readonly key: string;
   /** The candidate that it stands for. */
   readonly id: string;
-  readonly isNew: boolean;
+  /** Its part of the index. `none`: its candidate has found the lock free, so the entry is not written. */
+  readonly part: 'new' | 'at' | 'none';
 }
 
 /** What a candidate saw at `revision`. */
@@ -67,6 +72,11 @@ export interface Look {
   readonly before: string | undefined;
 }
 
+/** What the first candidate of a lease saw when its key was written. */
+export interface Entered extends Look {
+  readonly entry: Entry;
+}
+
 /** The changes to make in the same transaction as a look. */
 export interface Changes {
   /** Keys to delete. */
@@ -76,6 +86,8 @@ export interface Changes {
 
 /** How many keys without a place a look reads at first. Any earlier candidate among them is enough to wait for. */
 const SAMPLE_KEYS = 8;
+/** The character after {@link INDEXED}, so it sorts after the ID of every candidate. */
+const AFTER_IDS = '\x7f';
 const CANNOT_FAIL = 'bug in kvorum, please report it: a transaction without comparisons has failed';
 
 /** The prefix of all candidates' keys. */
@@ -99,6 +111,7 @@ export class OwnershipKeys {
   readonly #txn: Keys['txn'];
   readonly #index: string;
   readonly #idPrefix: string;
+  readonly #soleId: string;
   #ids = 0;
 
   constructor({ kv, batchedTxn }: RecipeDeps, ownable: Ownable & StoredName, lease: Lease) {
@@ -107,6 +120,7 @@ export class OwnershipKeys {
     this.#txn = batchedTxn;
     this.prefix = candidatesPrefix(ownable);
     this.#idPrefix = candidateIdPrefix(lease.id);
+    this.#soleId = soleCandidateId(lease.id);
     this.#index = indexPrefix(ownable.kind, ownable.name, ownable.tagEnd);
   }
 
@@ -119,43 +133,60 @@ export class OwnershipKeys {
     return this.prefix + id;
   }
 
-  newEntry(id: string): Entry {
-    return { key: indexKey(this.#index, 'new', id), id, isNew: true };
+  entryAt({ id, token }: Registration, part: Entry['part'] = 'at'): Entry {
+    return { key: indexKey(this.#index, 'at', sortableHex(Number.MAX_SAFE_INTEGER - token)), id, part };
   }
 
-  entryAt({ id, token }: Registration): Entry {
-    return { key: indexKey(this.#index, 'at', sortableHex(Number.MAX_SAFE_INTEGER - token)), id, isNew: false };
+  /** Writes the entry of a candidate that has found the lock free. */
+  async writeEntry({ key, id }: Entry, call: CallOptions): Promise<Entry> {
+    await this.#txn().set(key, id, { lease: this.lease }).commit(call);
+    return { key, id, part: 'at' };
   }
 
   /** Deletes an entry and the key that it stands for, in one write. */
-  async deleteEntry({ key, id }: Entry, call: CallOptions): Promise<void> {
-    await this.#txn().delete(key).delete(this.keyOf(id)).commit(call);
+  deleteEntry({ key, id, part }: Entry, call: CallOptions): Promise<unknown> {
+    const txn = this.#txn().delete(this.keyOf(id));
+    return (part === 'none' ? txn : txn.delete(key)).commit(call);
   }
 
   /** Moves the key of an owner to this lease, unless it is gone. It keeps its create revision, and so its place. */
-  async adopt(own: Registration, value: string, call: CallOptions): Promise<Look> {
+  async adopt(own: Registration, value: string, call: CallOptions): Promise<Entered> {
+    const entry = this.entryAt(own);
     const { revision, succeeded } = await this.#txn()
       .if(this.keyOf(own.id), 'createRevision', '=', own.token)
       .set(this.keyOf(own.id), value, { lease: this.lease })
-      .set(this.entryAt(own).key, own.id, { lease: this.lease })
+      .set(entry.key, own.id, { lease: this.lease })
       .commit(call);
-    return { revision, own: succeeded ? own : undefined, before: undefined };
+    return { revision, own: succeeded ? own : undefined, before: undefined, entry };
   }
 
-  /** Writes a new entry and its candidate's key. All other candidates are before it, so any of them will do. */
-  async enter({ key, id }: Entry, value: string, call: CallOptions): Promise<Look> {
+  /** Takes a lock that is free, with one key. Otherwise it writes nothing, and resolves with undefined. */
+  async takeFree(value: string, call: CallOptions): Promise<Entered | undefined> {
+    const { revision, succeeded } = await this.#ifFree(value).commit(call);
+    return succeeded ? this.#takenAt(revision) : undefined;
+  }
+
+  /**
+   * Writes a new entry and its candidate's key. All other candidates are before it, so any of them will do.
+   * @param mayTakeFree whether the same write first tries {@link takeFree}
+   */
+  async enter(value: string, call: CallOptions, mayTakeFree = false): Promise<Entered> {
     const { lease } = this;
-    const { revision, succeeded, results } = await this.#txn()
+    const id = this.nextId();
+    const entry = { key: indexKey(this.#index, 'new', id), id, part: 'new' } as const;
+    const txn: Txn = mayTakeFree ? this.#ifFree(value).else() : this.#txn();
+    const { revision, succeeded, results } = await txn
       .list({ prefix: this.prefix, limit: SAMPLE_KEYS, keysOnly: true })
       .set(this.keyOf(id), value, { lease })
-      .set(key, id, { lease })
+      .set(entry.key, id, { lease })
       .commit(call);
-    if (!succeeded) throw new Error(CANNOT_FAIL);
-    const [sample] = results;
+    if (mayTakeFree && succeeded) return this.#takenAt(revision);
+    const sample = results[0] as TxnRows;
     const own = { id, token: revision };
     const before = inLine(sample.rows, this.prefix).at(-1)?.keyText();
     // Locks with longer names can fill the sample.
-    return before === undefined && sample.more ? this.look(own, {}, call) : { revision, own, before };
+    const look = before === undefined && sample.more ? await this.look(own, {}, call) : { revision, own, before };
+    return { ...look, entry };
   }
 
   /** Makes the changes, and finds a candidate before the given one, which must be the first of its lease. */
@@ -178,16 +209,17 @@ export class OwnershipKeys {
     const [found, next, freshSample, unindexedSample] = results;
     if (found.rows[0]?.createRevision !== own.token) return { revision, own: undefined, before: undefined };
     const read = { ...call, revision };
+    // The reads came before the changes, so they can have this lease's former entry, and its key without an entry.
+    const isForeign = (row: KeyValue): boolean => {
+      const id = row.text() || row.keyText().slice(this.prefix.length);
+      return id !== this.#soleId && !id.startsWith(this.#idPrefix);
+    };
     const lastIn = async (range: TxnListOptions, prefix: string, sample?: TxnRows) => {
-      const seen = lastBefore(sample?.rows ?? [], prefix, own.token);
+      const seen = lastBefore(sample?.rows.filter(isForeign) ?? [], prefix, own.token);
       if (seen !== undefined || sample?.more === false) return seen;
       return lastBefore(await this.#kv.list({ ...range, ...read }).toArray(), prefix, own.token);
     };
-    // The reads came before the changes, so they can have this lease's former entry.
-    const isForeign = (row: KeyValue): boolean => !row.text().startsWith(this.#idPrefix);
-    let before =
-      next.rows.find(isForeign)?.text() ??
-      (await lastIn(fresh, fresh.prefix, { ...freshSample, rows: freshSample.rows.filter(isForeign) }));
+    let before = next.rows.find(isForeign)?.text() ?? (await lastIn(fresh, fresh.prefix, freshSample));
     if (before === undefined) before = await lastIn(unindexed, this.prefix, unindexedSample);
     else if ((await this.#kv.get(this.keyOf(before), read)) === undefined) {
       // Somebody has deleted that key to break the lock. Its entry hides the others of its lease.
@@ -195,6 +227,18 @@ export class OwnershipKeys {
       before = await lastIn(all, this.prefix);
     }
     return { revision, own, before: before === undefined ? undefined : this.keyOf(before) };
+  }
+
+  /** A transaction, because it passes a burst of writes, and because an older node would ignore a new condition of `set`. */
+  #ifFree(value: string): TxnBuilder {
+    return (this.#txn() as TxnBuilder)
+      .ifAll([this.prefix, this.prefix + AFTER_IDS], 'version', '=', 0)
+      .set(this.keyOf(this.#soleId), value, { lease: this.lease });
+  }
+
+  #takenAt(revision: number): Entered {
+    const own = { id: this.#soleId, token: revision };
+    return { revision, own, before: undefined, entry: this.entryAt(own, 'none') };
   }
 }
 

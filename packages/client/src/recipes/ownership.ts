@@ -11,9 +11,11 @@ import { durationMs } from '../kv/call-options.js';
 import type { Lease } from '../kv/leases.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, type Outcome } from './candidate.js';
-import { Candidates } from './candidates.js';
+import type { Candidates } from './candidates.js';
+import { ExclusiveCandidates } from './exclusive-candidates.js';
 import { type Ownable, candidatesPrefix } from './ownership-keys.js';
 import { pause, type RecipeDeps } from './recipe.js';
+import { SemaphoreCandidates } from './semaphore-candidates.js';
 
 export interface OwnershipOptions {
   /**
@@ -63,7 +65,7 @@ export interface Held extends SpanSource {
   readonly token: number;
   /** Later candidates of this client may share it. */
   readonly lease: Lease;
-  readonly signal: AbortSignal;
+  readonly ownership: { readonly signal: AbortSignal };
   readonly end: () => Promise<void>;
 }
 
@@ -92,7 +94,7 @@ export class Ownership {
    * too late; use {@link Ownership.guard} to block its writes.
    */
   get signal(): AbortSignal {
-    return this.#held.signal;
+    return this.#held.ownership.signal;
   }
 
   /**
@@ -136,16 +138,16 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
   for (;;) {
     if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
     if (deps.closer.isClosing) throw deps.closer.error();
-    const first = { candidates: candidatesFor(deps, wanted, prefix, ttlMs), candidate: new Candidate(wanted.value) };
-    const waiting: Waiting = { ...first, endMs, signal, what };
+    const line = candidatesFor(deps, wanted, prefix, ttlMs);
+    const waiting: Waiting = { candidates: line, candidate: new Candidate(wanted.value), endMs, signal, what };
     const turn = await waitInLine(deps, waiting);
     const [{ candidates, candidate }, outcome] =
       turn.kind === 'admitted' ? await moveToOwnLease(deps, waiting) : [waiting, turn];
     const end = (): Promise<void> => candidates.remove(candidate);
     if (outcome.kind === 'owner') {
       const { keyspace, spans, closer, prefix: keys } = deps;
-      const held = { key: keys.key(outcome.key), token: outcome.token, lease: outcome.lease };
-      return { ...held, keyspace, spans, signal: candidate.ownership.signal, end: () => closer.finish(end) };
+      const [{ key, token, lease }, { ownership }] = [outcome, candidate];
+      return { key: keys.key(key), token, lease, keyspace, spans, ownership, end: () => closer.finish(end) };
     }
     isPatient ||= waiting.candidate.registration !== undefined;
     if (outcome.kind === 'lost') continue;
@@ -169,7 +171,8 @@ function candidatesFor(deps: RecipeDeps, { kind, name, limit = 1 }: Wanted, pref
     byOptions.delete(options);
     if (byOptions.size === 0) byPrefix.delete(prefix);
   };
-  const candidates = byOptions.get(options) ?? new Candidates(deps, { kind, name, ttlMs, limit, onClosed });
+  const Line = limit > 1 ? SemaphoreCandidates : ExclusiveCandidates;
+  const candidates = byOptions.get(options) ?? new Line(deps, { kind, name, ttlMs, limit, onClosed });
   allCandidates.set(deps, byPrefix.set(prefix, byOptions.set(options, candidates)));
   return candidates;
 }
@@ -191,7 +194,12 @@ interface Waiting {
 /** A place of a semaphore has its own lease, so that a revoke can free it, and no other. */
 async function moveToOwnLease(deps: RecipeDeps, shared: Waiting): Promise<readonly [Waiting, Outcome]> {
   const { value, registration } = shared.candidate;
-  const own = { ...shared, candidates: shared.candidates.forOneOwner(), candidate: new Candidate(value, registration) };
+  const candidates = new ExclusiveCandidates(deps, {
+    ...shared.candidates.options,
+    limit: 1,
+    onClosed: () => undefined,
+  });
+  const own = { ...shared, candidates, candidate: new Candidate(value, registration) };
   const began = deps.history();
   const outcome = await waitInLine(deps, own);
   // A backup can bring back the key together with earlier ones.
