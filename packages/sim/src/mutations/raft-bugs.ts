@@ -96,6 +96,16 @@ export const raftBugs = {
       },
     ],
   },
+  onlyVoterForEver: {
+    story: 'a node that was the only voter still reads at once',
+    changes: [
+      {
+        file: `${SHARD}shard-requests.ts`,
+        find: 'if (!raw.isOnlyVoter || isPaused',
+        replace: 'if (!(planted ? (raw.wasOnlyVoter ||= raw.isOnlyVoter) : raw.isOnlyVoter) || isPaused',
+      },
+    ],
+  },
   oldTermCommittedByCount: {
     story: 'entry of an old term committed by count',
     changes: [

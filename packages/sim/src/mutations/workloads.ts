@@ -251,6 +251,12 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   // A request must be late while its client learns of a split, and no write in between may acknowledge it.
   childOpensNewSession: { orderPrograms: 12, shards: 1, rightsEveryMs: 0, faults: [], faultsMs: 6000, thinkMs: 500 },
   onlyHeartbeatsPass: { ...three, lineBytesPerMs: 500, valueBytesMax: 100_000, faults: ['clockJump'] },
+  // The first voter must be cut off while it leads, and notice that late, which a slow clock makes likely.
+  onlyVoterForEver: {
+    ...{ ...bounded, boundedReaders: 0, firstVoters: 1, membershipEveryMs: 700, keys: 2, requestTimeoutMs: 200 },
+    ...{ faults: ['isolateLeader', 'clockDrift'], faultEveryMs: 400, faultLastsMs: 1000, clockDriftMax: 0.5 },
+    linearizableReads: 'readIndex',
+  },
   refusedCallRuns: burstKnobs,
   waitingBatchReversed: burstKnobs,
   // A holder must pause while the answer to a keep-alive is on its way, and read it before its timers run.
