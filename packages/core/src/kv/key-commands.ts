@@ -224,10 +224,18 @@ function* changeDeadline(execution: Execution): Task<WriteOutcome> {
 }
 
 function runTransaction(execution: Execution): WriteOutcome | Task<WriteOutcome> {
-  const { fields, decoder, transactions } = execution;
+  const { fields, decoder, transactions, budget } = execution;
+  if (budget.left === 0) return afterPause(execution);
   const transaction = decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY');
   if (fields.caller !== undefined && namesForeignLease(execution, transaction)) return execution.denied('lease');
   return transactions.run(transaction);
+}
+
+/** An entry can have tens of thousands of puts in its transactions. */
+function* afterPause(execution: Execution): Task<WriteOutcome> {
+  yield;
+  const rest = runTransaction(execution);
+  return rest.kind === undefined ? yield* rest : rest;
 }
 
 function deleteKey(execution: Execution): WriteOutcome {

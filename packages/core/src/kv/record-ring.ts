@@ -14,6 +14,8 @@ import { writeRevisionKey } from './revision.js';
 
 /** Size of an arena; a larger record gets its own. */
 const ARENA_BYTES = 1 << 20;
+/** After this many guesses, a lookup bisects. */
+const GUESSES_MAX = 5;
 const FIRST_CAPACITY = 1 << 8;
 /**
  * Flushed records may use at most this part of the ring. The rest is reserved for records that wait for a slow disk.
@@ -193,8 +195,15 @@ export class RecordRing {
     if (low === high || main > this.#main(high - 1)) return high;
     if (main < this.#main(low)) return low;
     // Most commands write one record, so counting back from the newest revision is often right.
-    const guess = high - 1 - (this.#main(high - 1) - main);
-    if (guess >= low && this.#main(guess) === main && this.#sub(guess) === sub) return guess;
+    let guess = high - 1 - (this.#main(high - 1) - main);
+    // Otherwise the mean size of a revision leads to the right one in a few steps, and there the subs have no gaps.
+    for (let left = GUESSES_MAX; left > 0; left -= 1) {
+      guess = Math.max(low, Math.min(guess, high - 1));
+      const mains = main - this.#main(guess);
+      if (mains === 0 && this.#sub(guess) === sub) return guess;
+      if (mains === 0) guess += sub - this.#sub(guess);
+      else guess += Math.round((mains * (high - low)) / (this.#main(high - 1) - this.#main(low) + 1));
+    }
     while (low < high) {
       const middle = low + Math.floor((high - low) / 2);
       const middleMain = this.#main(middle);

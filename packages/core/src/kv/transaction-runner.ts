@@ -302,6 +302,7 @@ export class TransactionRunner {
     const deadlineMs =
       ttlMs === 'keep' ? this.#writer.keepLifetime(isKnown) : ttlMs === undefined ? 0 : keyTimeMs + ttlMs;
     this.#writer.put(isKnown, main, sub, deadlineMs);
+    this.#execution.budget.spend(0);
     this.#results.push(source.version, source.createRevision);
   }
 

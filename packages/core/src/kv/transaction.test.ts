@@ -57,6 +57,8 @@ test('a transaction that may write a key twice, is too large or nested too deepl
   const cases: readonly (readonly [Transaction, string | undefined])[] = [
     [all(put('a'), put('b'), get('a'), remove('c', 'd')), undefined],
     [all(put('a'), put('a')), 'duplicateKey'],
+    [all(put('b'), put('ab'), put('a')), undefined],
+    [all(put('b'), put('a'), put('c'), put('b')), 'duplicateKey'],
     [all(put('a'), remove('a')), 'duplicateKey'],
     [all(increment('a'), increment('b'), get('a')), undefined],
     [all(increment('a'), increment('a')), 'duplicateKey'],
@@ -104,6 +106,23 @@ test('a transaction that may write a key twice, is too large or nested too deepl
   const checkOwn = (count: number): void => checkCommand(encodeTransaction(all(...times(count, (at) => put(`${at}`)))));
   checkOwn(10_000);
   assert.throws(() => checkOwn(10_001), { code: 'BAD_COMMAND' });
+});
+
+test('an entry with many transactions is applied in slices, which end between them', () => {
+  const machine = new MemoryStore().open({ ringBytesMax: 2 << 20, sliceKeysMax: 200 });
+  const txns = Array.from({ length: 5 }, (_, txn) =>
+    encodeTransaction(all(...times(100, (at) => put(`${txn}/${at}`)))),
+  );
+  const entry = buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, [encodeSetFeatureLevel(3), ...txns]);
+  const first = machine.currentRevision;
+  const done: number[] = [];
+  let result = machine.apply(entry, 1, 1);
+  for (; result.status === 'more'; result = machine.applyMore()) done.push(machine.currentRevision - first);
+  assert.deepEqual(done, [2, 4]);
+  assert.deepEqual(
+    result.outcomes.slice(1).map(({ revision }) => revision - first),
+    [1, 2, 3, 4, 5],
+  );
 });
 
 test('transactions are read back as encoded; with any changed byte they are refused or have that very encoding', () => {

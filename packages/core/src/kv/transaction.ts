@@ -268,6 +268,10 @@ interface Write {
  */
 function writesTwice(operations: readonly Operation[]): boolean {
   if (!operations.some(isNested) && (operations.length < 2 || !operations.some(isStoring))) return false;
+  if (operations.every((operation) => operation.kind === 'put')) {
+    const sorted = operations.map(({ key }) => key).sort(compareBytes);
+    return sorted.some((key, at) => endOfEqual(sorted, at + 1, key) > at + 1);
+  }
   const writes = writesOf(operations, [], []);
   const puts = writes.filter(({ operation }) => isStoring(operation));
   puts.sort((a, b) => compareBytes(a.operation.key, b.operation.key));
