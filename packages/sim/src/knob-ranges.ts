@@ -65,6 +65,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   keyspaces: whole(0, 20),
   keys: whole(1, 10_000),
   mirrors: whole(0, 1),
+  manyKeys: whole(0, 1),
   progressShare: any(0, 1),
   valueBytesMax: whole(0, MIB),
   faultEveryMs: any(1, MINUTES_MS),

@@ -151,6 +151,8 @@ export interface Knobs extends FoundingKnobs, BurstKnobs, OrderKnobs, DistanceKn
   readonly progressShare: number;
   /** If 1, a real client keeps a mirror. Only in usual runs with real clients, and in those with restores or splits. */
   readonly mirrors: number;
+  /** If 1, real clients call `setMany` and `getMany`. Only in usual runs with real clients, and in those of the order of calls. */
+  readonly manyKeys: number;
   /** If above 0, the run is of another kind: it has this many keyspaces besides `default`. Never drawn. */
   readonly keyspaces: number;
   /** If above 0, the run is of another kind: an operator takes this many actions. Never drawn. */
@@ -264,7 +266,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
       boundedReaders: pick(stream(seed, 'bounded reads'), [0.1, 0.25, 0.5]),
       transactions: drawTransactions(seed, fixed),
       progressShare: fixed.clients === undefined ? pick(stream(seed, 'progress'), [0, 0, 0.05, 0.5]) : 0,
-      mirrors: drawMirrors(seed, fixed),
+      ...{ mirrors: drawMirrors(seed, fixed), manyKeys: dealManyKeys(fixed) },
       ...{ replacements: 0, keyspaces: 0 },
       ...{ operatorActions: 0, queueWorkers: 0, claimingPrograms: 0 },
       ...({ shards: 0, targetShards: 0 } as const),
@@ -413,4 +415,9 @@ export function definedOf(fixed: FixedKnobs): Partial<Knobs> {
 export function drawMirrors(seed: number, fixed: FixedKnobs): number {
   const isDealt = Object.keys(definedOf(fixed)).every((name) => name === 'replacements' || name === 'targetShards');
   return Number(isDealt && chance(stream(seed, 'mirrors'), 0.5));
+}
+
+/** Only a run without given knobs gets it, so that recorded seeds and those of planted bugs run as before. */
+function dealManyKeys(fixed: FixedKnobs): number {
+  return Number(Object.keys(definedOf(fixed)).length === 0);
 }

@@ -13,6 +13,7 @@ import { ExpiringKeys } from './expiring-keys.js';
 import { AllRecipes } from './all-recipes.js';
 import { ApiClient } from './api-clients/api-client.js';
 import type { ApiWatch } from './api-clients/api-watch.js';
+import { ManyKeysProgram } from './api-clients/many-keys-program.js';
 import { MirrorProgram } from './api-clients/mirror-program.js';
 import { DataFlow } from './checkers/data-flow.js';
 import { checkStaleness } from './checkers/staleness.js';
@@ -81,6 +82,7 @@ export class Simulation {
   readonly violations: Violation[] = [];
   readonly checks: InsideChecks;
   readonly #dataFlow = new DataFlow((message) => this.violate('data flows', message));
+  #manyKeys: ManyKeysProgram | undefined;
   readonly clients: readonly (Client | ApiClient)[];
   readonly watches: readonly (WatchClient | ApiWatch)[];
   readonly expiringKeys: ExpiringKeys;
@@ -184,6 +186,8 @@ export class Simulation {
     const wasCorrupt = (): boolean => this.faults.count('silentCorruption') > 0;
     const mirror =
       knobs.mirrors > 0 && knobs.apiClients > 0 && new MirrorProgram({ cluster, counts, violate, wasCorrupt });
+    if (knobs.manyKeys > 0 && knobs.apiClients > 0)
+      this.#manyKeys = new ManyKeysProgram({ cluster, counts, violate, wasCorrupt });
     this.#lookEvery();
     this.rights.start(() => {
       for (const faults of [this.schedule, this.sureFaults, this.membership]) faults.start();
@@ -205,7 +209,7 @@ export class Simulation {
     // Counted now, because no requests are made while the run waits for jobs, replicas and watches.
     const activity = this.#activity();
     this.isLoaded = false;
-    for (const client of [...clients, this.expiringKeys, this.rights]) client.stop();
+    for (const client of [...clients, this.expiringKeys, this.rights, this.#manyKeys]) client?.stop();
     await this.recipes.drain(recovery);
     await converge(recovery);
     if (this.#isCutShort) return;
@@ -318,7 +322,9 @@ export class Simulation {
     this.counts.add('keys seen to expire', this.expiringKeys.check(violate));
     this.recipes.check((from, to) => this.expiringKeys.mostMs(from, to), { counts: this.counts, violate });
     this.rights.check();
-    const others = this.expiringKeys.history.revisionsMax + this.recipes.revisionsMax + this.rights.revisionsMax;
+    this.#manyKeys?.check();
+    const writers = [this.expiringKeys.history, this.recipes, this.rights, this.#manyKeys];
+    const others = writers.reduce((sum, writer) => sum + (writer?.revisionsMax ?? 0), 0);
     const { keys, undecided } = checkHistory(this.history.operations, violate, others);
     this.counts.add('keys searched for an order', keys);
     this.counts.add('keys left undecided', undecided);

@@ -62,7 +62,7 @@ export function newClient(...given: Parameters<typeof drawClient>): Client {
 
 /** As {@link newClient}, with the nodes whose addresses it was given. */
 export function drawClient(
-  host: Omit<ClientHost, 'name'>,
+  host: Omit<ClientHost, 'name'> & { readonly needsSession?: boolean },
   nodes: readonly string[],
   wrap = (connections: Connections) => connections,
   avoidsClaims?: () => boolean,
@@ -76,7 +76,7 @@ export function drawClient(
   const options = {
     ...grpc,
     token: host.token,
-    session: chance(random, 0.85),
+    session: chance(random, 0.85) || host.needsSession === true,
     timeoutMs: Math.round(spread(random, 1_000, 10_000)),
     attemptTimeoutMs: orDefault(Math.round(spread(random, 200, 3_000))),
     refreshMs: Math.round(spread(random, 500, 5_000)),

@@ -30,6 +30,7 @@ export function drawOrderKnobs(seed: number, fixed: FixedKnobs): Knobs {
     ...{ faultsMs: 15_000, faultEveryMs: spread(random, 400, 1500), faultLastsMs: spread(random, 300, 1500) },
     ...{ sureFaults: [], failpoints: [], splitProbability: 0, datagramLoss: 0, storeCheckMs: 0, compareMs: 2000 },
     ...{ flushRows: 500, flushAgeMs: 1000, compareEntries: 1000, thinkMs: spread(random, 200, 1000) },
+    manyKeys: 1,
     ...definedOf(fixed),
   };
 }

@@ -11,6 +11,7 @@ import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { hashOfToken } from '@kvorum/server/internal/rights/tokens.js';
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { APP_TOKEN, newClient } from '../api-clients/client-host.js';
+import { ManyKeysProgram } from '../api-clients/many-keys-program.js';
 import { checkKeyOrder, type KeyChange } from '../checkers/key-order.js';
 import { faultyClusterOf } from '../faults/faulty-cluster.js';
 import { Moments } from '../faults/moments.js';
@@ -87,8 +88,11 @@ export class OrderRun {
   async run(): Promise<RunReport> {
     await this.#script.run(async () => {
       await this.#begin();
+      const manyKeys = this.#startManyKeys();
       await this.#callWithFaults();
+      manyKeys?.stop();
       await this.#finish();
+      manyKeys?.check();
       const histories = await this.#readHistories();
       for (const [key, calls] of this.#programs.flatMap((program) => [...program.calls]))
         checkKeyOrder(key, calls, histories.get(key) ?? [], this.#violate);
@@ -135,6 +139,12 @@ export class OrderRun {
     ] as const)
       await atNode(change.kind, ({ rights }) => rights.change(change));
     await atNode('enable', ({ rights }) => rights.enable({ passwordHash: 'none', trustNetwork: true }));
+  }
+
+  #startManyKeys(): ManyKeysProgram | undefined {
+    if (this.#knobs.manyKeys === 0) return undefined;
+    const [cluster, counts, violate, keyspace] = [this.#cluster, this.#counts, this.#violate, this.#keyspace];
+    return new ManyKeysProgram({ cluster, counts, violate, keyspace, prefix: ORDER_PREFIX });
   }
 
   async #callWithFaults(): Promise<void> {

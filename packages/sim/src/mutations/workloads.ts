@@ -249,7 +249,15 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     ...{ latencyMs: 40, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
   },
   // A request must be late while its client learns of a split, and no write in between may acknowledge it.
-  childOpensNewSession: { orderPrograms: 12, shards: 1, rightsEveryMs: 0, faults: [], faultsMs: 6000, thinkMs: 500 },
+  childOpensNewSession: {
+    orderPrograms: 12,
+    manyKeys: 0,
+    shards: 1,
+    rightsEveryMs: 0,
+    faults: [],
+    faultsMs: 6000,
+    thinkMs: 500,
+  },
   onlyHeartbeatsPass: { ...three, lineBytesPerMs: 500, valueBytesMax: 100_000, faults: ['clockJump'] },
   // The first voter must be cut off while it leads, and notice that late, which a slow clock makes likely.
   onlyVoterForEver: {
@@ -276,7 +284,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 /** Empty for most bugs: the seed chooses everything. */
 export function knobsFor(mutation: Mutation): FixedKnobs {
   if (mutation in distanceBugs) return { ...distanceKnobs, nodes: 3, farMs: 150 };
-  if (mutation in orderBugs) return { ...orderKnobs, ...workloads[mutation] };
+  if (mutation in orderBugs) return { ...orderKnobs, manyKeys: 0, ...workloads[mutation] };
   if (mutation in splitBugs) return { ...splitKnobs, recipePrograms: 0, ...workloads[mutation] };
   return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : mutation in claimBugs ? queueKnobs : {});
 }
