@@ -151,6 +151,11 @@ export class KvView extends KeyCalls implements Kv {
     return (kv as KvView).#recipes;
   }
 
+  /** For the command, whose import writes as `setMany` does. */
+  static verbDeps(kv: Kv): VerbDeps {
+    return (kv as KvView).#verbs;
+  }
+
   /** For adapters: throws INVALID_ARGUMENT if an earlier call of `kv` has shown that its keyspace is a cache. */
   static refuseCache(kv: Kv, recipes: string): void {
     if (#recipes in kv) refuseCache(kv.#recipes, recipes);
@@ -209,7 +214,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   setMany(entries: Entries, options: SetManyOptions = none): Promise<SetManyResult> {
-    return this.#write(() => setMany(this.#steps, this.#recipes, entries, options)).catch(showCaller);
+    return this.#write(() => setMany(this.#steps.#verbs, this.#recipes.clock, entries, options)).catch(showCaller);
   }
 
   count(options: Omit<ListOptions, 'keysOnly' | 'cursor' | 'lifetimes'> = none): Promise<number> {

@@ -29,6 +29,7 @@ async function start(megabits: number, count: number, bytes: number, options: Cl
 for (const [name, megabits, count, bytes, timeoutMs] of [
   ['setMany', 4, 400, 10_000],
   ['setMany', 4, 1_000, 40_000],
+  ['setMany', 20, 10_000, 2_000],
   ['setMany', 0.25, 100, 10_000],
   ['setMany', 4, 5, 1_500_000],
   ['set', 4, 400, 10_000],

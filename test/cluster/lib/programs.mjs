@@ -24,6 +24,14 @@ const ACTIVITIES = {
       assert.equal((await client.get(key)).text(), `${round}`);
     };
   },
+  async manyKeys({ client, name }) {
+    const keys = Array.from({ length: 20 }, (_, at) => `${name}/many/{${at % 2}}${at}`);
+    return async (round) => {
+      await client.setMany(keys.map((key) => [key, `${round}`]));
+      const rows = await client.getMany(keys);
+      assert.deepEqual(new Set(rows.map((row) => `${row.text()} ${row.version}`)), new Set([`${round} ${round}`]));
+    };
+  },
   async lists({ client, name }) {
     const prefix = `${name}/lists/`;
     return async (round) => {

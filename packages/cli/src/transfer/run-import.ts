@@ -158,7 +158,7 @@ class Tally implements Report {
   readonly note = (text: string): void => void this.#notes.add(text);
 
   /** Returns how many keys are done. */
-  add(outcome: Outcome, key: Buffer): number {
+  add(outcome: Outcome, key: Uint8Array): number {
     if (outcome === 'existing' || outcome === 'expired') this.skip(outcome);
     else if (++this.#counts[outcome] <= EXAMPLES_MAX) this.#examples[outcome].push(showOnOneLine(key));
     return ++this.done;

@@ -100,6 +100,34 @@ test('an import writes 128 keys at once, and each alone where one exists or has 
   assert.ok(written > 50 && err.includes(`stopped after at least ${written} of 100 keys`), err);
 });
 
+test('an import into a sharded keyspace writes the keys of a tag at once, each with its own expiry', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  await node.cluster.keyspaces.create('wide', { shards: 4 });
+  const keys = ['{a}1', '{b}1', 'plain', '{a}2', '{b}2', '{a}3'];
+  const lines = keys.map((key, hours) => {
+    const expiresAt = hours === 0 ? undefined : new Date(Date.now() + hours * HOUR_MS);
+    return `${JSON.stringify({ key, value: '', expiresAt })}\n`;
+  });
+  await kvorum('import - --keyspace wide', { stdin: lines.join('') });
+  const rows = await Promise.all(keys.map((key) => node.keyspace('wide').get(key)));
+  assert.deepEqual(
+    rows.map((row) => row && Math.round((row.ttlMs ?? 0) / HOUR_MS)),
+    [0, 1, 2, 3, 4, 5],
+  );
+  const [a1, b1, , a2, b2, a3] = rows.map((row) => row?.modRevision);
+  assert.deepEqual([a2, a3, b2], [a1, a1, b1]);
+});
+
+test('an import puts at most 64 KiB into a command, so that others pass it on a slow line', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  const value = 'x'.repeat(10_000);
+  await kvorum('import -', {
+    stdin: JSON.stringify(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, value]))),
+  });
+  const commands = Map.groupBy(await node.list({ keysOnly: true }).toArray(), ({ modRevision }) => modRevision);
+  assert.equal(Math.max(...commands.values().map(({ length }) => length)), 6);
+});
+
 test('imported keys of recipes each get their own revision', async (t) => {
   const { node, kvorum } = await setUp(t);
   for (const folder of Object.values(recipeFolders)) {

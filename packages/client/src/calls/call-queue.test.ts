@@ -36,3 +36,14 @@ test('a retry that needs a new session does not block writes that have one', () 
   assert.deepEqual(queue.take(10), [moved]);
   assert.equal(moved.sequence, 3);
 });
+
+test("the keys of transactions count toward a batch's size, and a larger transaction goes alone", () => {
+  const queue = new CallQueue(256, undefined);
+  const span = { bytes: new Uint8Array(1), isPrefix: false };
+  for (const length of [128, 128, 1, 128, 127, 300, 1])
+    queue.push(Object.assign(write(), { spans: Array.from({ length }, () => span) }));
+  assert.deepEqual(
+    Array.from({ length: 4 }, () => queue.take(256).length),
+    [2, 3, 1, 1],
+  );
+});

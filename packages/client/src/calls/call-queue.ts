@@ -34,6 +34,8 @@ export interface SessionSource {
 export class Batch {
   readonly operations: Operation[] = [];
   bytes = 0;
+  /** The calls, and for a transaction its keys, because a node starts them all in one turn. */
+  steps = 0;
   /** A further call did not fit, or none may follow. */
   isFull = false;
 }
@@ -140,11 +142,13 @@ export class CallQueue {
         continue;
       }
       const bytes = batch.bytes + CALL_BYTES + bytesOf(operation);
-      if (operations.length > 0 && (operation.isAlone || bytes > BATCH_BYTES_MAX)) break;
+      const steps = batch.steps + ((operation.kind === 'write' && operation.spans?.length) || 1);
+      if (operations.length > 0 && (operation.isAlone || bytes > BATCH_BYTES_MAX || steps > this.#operationsMax)) break;
       if (operation.kind !== 'get' && !this.#stamp(operation)) return;
       queue.shift();
       operations.push(operation);
       batch.bytes = bytes;
+      batch.steps = steps;
       operation.isInFlight = true;
       wake(operation);
       if (operation.isAlone) break;

@@ -66,7 +66,7 @@ for (const [verb, calls, sizes, syncMicros = 0] of [
     const cluster = new FakeCluster(['a:1']);
     const client = createClient(['a:1'], {}, cluster.deps);
     cluster.store.syncMicros = syncMicros;
-    await cluster.clock.until(client.setMany({ k: 'v', l: 'v' }));
+    await cluster.clock.until(Promise.all([client.set('k', 'v'), client.set('l', 'v')]));
     cluster.calls.length = 0;
     const call = (): Promise<unknown> => (verb === 'get' ? client.get('k') : client.set('k', 'v'));
     await cluster.clock.until(Promise.all(Array.from({ length: calls }, call)));

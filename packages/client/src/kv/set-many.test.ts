@@ -1,41 +1,44 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
-import type { Bytes } from '../base/bytes.js';
+import { type Init, requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
+import type { TxnRequest } from '@kvorum/protocol/kvorum/v1/txn.js';
+import { type Bytes, toText } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
 import { KeyPrefix } from '../base/key-prefix.js';
-import type { SetResult } from './key-calls.js';
+import type { WriteOperation, WriteRequest } from '../calls/operation.js';
 import { type Entries, setMany, type SetManyOptions } from './set-many.js';
 
-/** Records the writes, and how many were open at once. */
+const empty = new Uint8Array(0);
+
+/** Records the writes, the keys of each command, and how many writes were open at once. */
 class Writer {
   readonly sent: [Bytes, Bytes][] = [];
+  readonly commands: Bytes[][] = [];
   openMost = 0;
-  errorOf = (_key: Bytes): Error | undefined => undefined;
+  isSharded = false;
+  errorOf = (_key: Bytes): ClientError | undefined => undefined;
   #open = 0;
 
-  async set(key: Bytes, value: Bytes): Promise<SetResult> {
-    const revision = this.sent.push([key, value]);
-    this.#open += 1;
-    this.openMost = Math.max(this.openMost, this.#open);
-    await Promise.resolve();
-    this.#open -= 1;
-    const error = this.errorOf(key);
-    if (error !== undefined) throw error;
-    return { revision, createRevision: revision, version: 1 };
+  setMany(entries: Entries, options: SetManyOptions = {}): ReturnType<typeof setMany> {
+    const clock = { nowMs: () => 0, schedule: () => assert.fail(), defer: setImmediate };
+    const dispatcher = { submit: (operation: WriteOperation) => void this.#send(operation) };
+    const verbs = { prefix: KeyPrefix.none, isSharded: () => this.isSharded, isStep: true, timeoutMs: 1, dispatcher };
+    return setMany(Object(verbs), clock, entries, options);
   }
 
-  setMany(entries: Entries, options: SetManyOptions = {}): ReturnType<typeof setMany> {
-    return setMany(
-      this,
-      {
-        prefix: KeyPrefix.none,
-        isSharded: () => false,
-        clock: { nowMs: () => 0, schedule: () => assert.fail(), defer: setImmediate },
-      },
-      entries,
-      options,
-    );
+  async #send(operation: WriteOperation): Promise<void> {
+    const { txn, ...single }: Init<TxnRequest> & WriteRequest = operation.request;
+    const sets = txn?.success?.map(({ set }) => set) ?? [single];
+    const writes = sets.map((set): [string, Uint8Array] => [toText(set?.key ?? empty), set?.value ?? empty]);
+    this.commands.push(writes.map(([key]) => key));
+    const revision = this.sent.push(...writes);
+    this.#open += writes.length;
+    this.openMost = Math.max(this.openMost, this.#open);
+    await Promise.resolve();
+    this.#open -= writes.length;
+    const error = writes.map(([key]) => this.errorOf(key)).find((each) => each !== undefined);
+    if (error !== undefined) operation.reject(error);
+    else operation.resolve({ revision, succeeded: true, results: writes.map(() => ({ set: { revision } })) });
   }
 }
 
@@ -52,6 +55,54 @@ test('many keys or large values are written in steps, so that no write times out
     const writer = new Writer();
     assert.deepEqual(await writer.setMany(numbered(count, value)), { written: count, revision: count });
     assert.equal(writer.openMost, openMost);
+  }
+});
+
+test('a command has up to 128 keys and 64 KiB, and a larger value has its own', async () => {
+  const sized = (...sizes: number[]): Entries => sizes.map((size, at) => [String(at), new Uint8Array(size - 1)]);
+  for (const [entries, counts] of [
+    [numbered(128), [128]],
+    [numbered(129), [128, 1]],
+    [numbered(1_000), [128, 128, 128, 128, 128, 128, 128, 104]],
+    [sized(65_535, 1), [2]],
+    [sized(65_536, 1), [1, 1]],
+    [sized(1, 1, 100_000, 1, 1), [2, 1, 2]],
+  ] as const) {
+    const writer = new Writer();
+    await writer.setMany(entries);
+    assert.deepEqual(
+      writer.commands.map(({ length }) => length),
+      counts,
+    );
+  }
+});
+
+test('in a sharded keyspace, a command has the keys of one slot', async () => {
+  const writer = new Writer();
+  writer.isSharded = true;
+  const keys = ['{a}1', 'x', '{b}1', '{a}2', 'y', '{b}2', 'a'];
+  assert.deepEqual(await writer.setMany(keys.map((key) => [key, ''])), { written: 7, revision: 0 });
+  assert.deepEqual(writer.commands, [['{a}1', '{a}2', 'a'], ['x'], ['{b}1', '{b}2'], ['y']]);
+});
+
+test('the keys of recipes are written singly, in the order given', async () => {
+  const writer = new Writer();
+  const keys = ['a', 'b', 'queues/q/jobs/1', 'app/locks/l/1', 'elections/e/1', 'queues', 'lock/s', 'ocks/'];
+  await writer.setMany(keys.map((key) => [key, '']));
+  assert.deepEqual(writer.commands, [keys.slice(0, 2), ...keys.slice(2, 5).map((key) => [key]), keys.slice(5)]);
+});
+
+test('the keys of a command are sent again one by one only if it has surely not happened', async () => {
+  for (const [error, commands] of [
+    [new ClientError('NO_SPACE', 'full'), [['a', 'b'], ['a'], ['b']]],
+    [new ClientError('PERMISSION_DENIED', 'denied'), [['a', 'b'], ['a'], ['b']]],
+    [new ClientError('NO_SPACE', 'full', { mayHaveHappened: true }), [['a', 'b']]],
+    [new ClientError('TOO_MANY_REQUESTS', 'overloaded'), [['a', 'b']]],
+  ] as const) {
+    const writer = new Writer();
+    writer.errorOf = (key) => (key === 'b' ? error : undefined);
+    await assert.rejects(writer.setMany({ a: '', b: '' }), { code: error.code });
+    assert.deepEqual(writer.commands, commands);
   }
 });
 
@@ -99,10 +150,10 @@ test('it stops at the step that fails, and says whether keys were written', asyn
   const refusal = new ClientError('UNAVAILABLE', 'no leader');
   const inDoubt = new ClientError('TIMEOUT', 'no answer', { mayHaveHappened: true });
   const partly =
-    'only some keys were written (at least 1999 of 3000); call setMany again to write all. The step that failed: no leader';
+    'only some keys were written (at least 1872 of 3000); call setMany again to write all. The step that failed: no leader';
   for (const [errorOf, sent, expected] of [
     [() => refusal, 1_000, { message: 'no leader', mayHaveHappened: false }],
-    [(key: Bytes) => (key === '7' ? inDoubt : refusal), 1_000, { message: 'no answer', mayHaveHappened: true }],
+    [(key: Bytes) => (key === '640' ? inDoubt : refusal), 1_000, { message: 'no answer', mayHaveHappened: true }],
     [(key: Bytes) => (key === '1500' ? refusal : undefined), 2_000, { message: partly, mayHaveHappened: true }],
   ] as const) {
     const writer = new Writer();

@@ -1,4 +1,4 @@
-/** Writes many keys, as single calls that are sent in batches. */
+/** Writes many keys, after it has checked them all. */
 import { requestBytesCeiling, requestBytesMax, slotOf, slotOfLease } from '@kvorum/protocol';
 import { ALLOWED_REQUEST_BYTES, type Bytes, exactText, takeBytes, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -9,8 +9,10 @@ import { nextTurn } from '../base/next-turn.js';
 import { printed } from '../base/printing.js';
 import { stepsOf } from '../base/step-size.js';
 import { type CallOptions, type LifetimeOptions, lifetimeFields, timeoutOf } from './call-options.js';
-import type { KeyCalls } from './key-calls.js';
-import { BATCH_KEYS, shownKey, type SlotDeps, throwFirstError } from './many.js';
+import type { SetResult } from './key-calls.js';
+import { BATCH_KEYS, shownKey } from './many.js';
+import type { VerbDeps } from './verb-deps.js';
+import { bytesOf, type Write, writeMany } from './write-many.js';
 
 /** Pairs of key and value, such as an array or a `Map`, or an object with a property for each key. */
 export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
@@ -25,17 +27,8 @@ export interface SetManyResult {
   readonly revision: number;
 }
 
-type SetManyDeps = SlotDeps & { readonly clock: ClientClock };
-
 /** Returns the size of what it has checked. */
 type Check = (key: Bytes, at: number) => number;
-
-interface Entry {
-  readonly key: Bytes;
-  readonly value: Uint8Array;
-  /** The size of the stored key and the value. */
-  readonly bytes: number;
-}
 
 const optionNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl', 'lease']);
 /** So much is checked in one turn of the event loop, in a few milliseconds. A key counts as at least `KEY_BYTES`. */
@@ -45,41 +38,41 @@ const ENTRIES_ALLOWED = 'allowed: an array of [key, value] pairs, a Map, or an o
 
 /** Checks everything first, then writes in steps. Stops at the first step that fails. */
 export async function setMany(
-  client: Pick<KeyCalls, 'set'>,
-  slots: SetManyDeps,
+  verbs: VerbDeps,
+  clock: ClientClock,
   entries: Entries,
   options: SetManyOptions,
 ): Promise<SetManyResult> {
   checkOptions(options, optionNames);
   lifetimeFields(options);
   timeoutOf(options, 0);
+  const { signal, timeoutMs, ttl, lease } = options;
+  const lifetime = { ttl, lease };
   const { keys, values } = copyOf(entries);
-  const wanted = new Map<string, Entry>();
-  const checking = inSlices(slots, keys, (key, at) => {
+  const wanted = new Map<string, Write>();
+  const checking = inSlices(clock, keys, (key, at) => {
     try {
-      const entry = entryOf(key, values[at] as Bytes, slots.prefix);
-      // Only the last value of a key is sent, because a client without a session keeps no order.
-      wanted.set(nameOf(key), entry);
-      return entry.bytes;
+      const write = writeOf(key, values[at] as Bytes, verbs.prefix, lifetime);
+      // Only the last value of a key is sent, because a transaction writes each key once.
+      wanted.set(nameOf(key), write);
+      return bytesOf(write);
     } catch (error) {
       throw refusalOf(at, error);
     }
   });
   if (checking !== undefined) await checking;
-  const isSharded = wanted.size > 0 && slots.isSharded(options);
-  const hasOneRevision = isSharded === false || !(await isSharded) || (await checkSlots(keys, slots, options));
+  const known = wanted.size > 0 && verbs.isSharded(options);
+  const isSharded = known !== false && (await known);
+  const hasOneRevision = !isSharded || (await checkSlots(keys, verbs, clock, options));
   let written = 0;
   let revision = 0;
+  const onDone = (_: Uint8Array, result: SetResult | undefined): void => {
+    written += 1;
+    revision = Math.max(revision, result?.revision ?? 0);
+  };
   try {
-    for (const step of largestFirst(slots, [...wanted.values()])) {
-      const results = await Promise.allSettled(step.map(({ key, value }) => client.set(key, value, options)));
-      for (const result of results) {
-        if (result.status === 'rejected') continue;
-        written += 1;
-        revision = Math.max(revision, result.value.revision);
-      }
-      throwFirstError(results);
-    }
+    for (const step of largestFirst(clock, [...wanted.values()]))
+      await writeMany(step, { verbs, isSharded, options: { signal, timeoutMs }, onDone });
   } catch (error) {
     if (written === 0 || !(error instanceof ClientError)) throw error;
     const outcome = `only some keys were written (at least ${written} of ${wanted.size}); call setMany again to write all`;
@@ -89,20 +82,25 @@ export async function setMany(
 }
 
 /** The cluster may refuse an entry above the default limit. Then nothing else must have been written. */
-function* largestFirst({ clock }: SetManyDeps, entries: readonly Entry[]): Generator<readonly Entry[]> {
-  let largest: Entry | undefined;
-  for (const entry of entries) if (entry.bytes > (largest?.bytes ?? requestBytesMax)) largest = entry;
+function* largestFirst(clock: ClientClock, writes: readonly Write[]): Generator<readonly Write[]> {
+  let largest: Write | undefined;
+  for (const write of writes) if (bytesOf(write) > (largest ? bytesOf(largest) : requestBytesMax)) largest = write;
   if (largest !== undefined) yield [largest];
-  const others = entries.filter((entry) => entry !== largest);
-  yield* stepsOf(clock, others, ({ bytes }) => bytes, BATCH_KEYS);
+  const others = writes.filter((write) => write !== largest);
+  yield* stepsOf(clock, others, bytesOf, BATCH_KEYS);
 }
 
 /** Whether all keys have one slot. Throws CROSS_SLOT if there is a lease that cannot hold them all. */
-async function checkSlots(keys: readonly Bytes[], slots: SetManyDeps, { lease }: SetManyOptions): Promise<boolean> {
-  const slot = lease === undefined ? slotOf(slots.prefix.key(keys[0] ?? '')) : slotOfLease(lease.id);
+async function checkSlots(
+  keys: readonly Bytes[],
+  { prefix }: VerbDeps,
+  clock: ClientClock,
+  { lease }: SetManyOptions,
+): Promise<boolean> {
+  const slot = lease === undefined ? slotOf(prefix.key(keys[0] ?? '')) : slotOfLease(lease.id);
   let other: Bytes | undefined;
-  await inSlices(slots, keys, (key) => {
-    if (other === undefined && slotOf(slots.prefix.key(key)) !== slot) other = key;
+  await inSlices(clock, keys, (key) => {
+    if (other === undefined && slotOf(prefix.key(key)) !== slot) other = key;
     return 0;
   });
   if (other === undefined || lease === undefined) return other === undefined;
@@ -114,11 +112,11 @@ async function checkSlots(keys: readonly Bytes[], slots: SetManyDeps, { lease }:
  * Calls `check` for each key. Timers run between the slices, or the program would lose its locks.
  * Returns no promise after a single slice, so that a short call is sent before the calls that follow it.
  */
-function inSlices(slots: SetManyDeps, keys: readonly Bytes[], check: Check, from = 0): Promise<void> | undefined {
+function inSlices(clock: ClientClock, keys: readonly Bytes[], check: Check, from = 0): Promise<void> | undefined {
   let at = from;
   for (let bytes = 0; at < keys.length && bytes < SLICE_BYTES; at += 1)
     bytes += Math.max(KEY_BYTES, check(keys[at] as Bytes, at));
-  return at === keys.length ? undefined : nextTurn(slots.clock).then(() => inSlices(slots, keys, check, at));
+  return at === keys.length ? undefined : nextTurn(clock).then(() => inSlices(clock, keys, check, at));
 }
 
 /** Takes all at once, because the caller may reuse its list, its pair, or its bytes. */
@@ -156,11 +154,11 @@ function checkEntries(entries: Entries): void {
     throw invalidArgument('entries', `entries is a promise or an async iterable; ${ENTRIES_ALLOWED}`);
 }
 
-function entryOf(key: Bytes, given: Bytes, prefix: KeyPrefix): Entry {
-  const keyLength = prefix.key(key).length;
+function writeOf(key: Bytes, given: Bytes, prefix: KeyPrefix, lifetime: LifetimeOptions): Write {
+  const storedKey = prefix.key(key);
   const value = valueBytes(given);
-  const bytes = keyLength + value.length;
-  if (bytes <= requestBytesCeiling) return { key, value, bytes };
+  const bytes = storedKey.length + value.length;
+  if (bytes <= requestBytesCeiling) return { key: storedKey, value, lifetime, ifAbsent: false };
   const message = `key and value together have ${bytes} bytes; allowed: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }

@@ -61,8 +61,8 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
    */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(KeyValue | undefined)[]>;
   /**
-   * Writes any number of keys. Not atomic: it works in steps, and `options` apply to each write. Writes nothing if an
-   * entry is invalid. If a key is given twice, its last value counts.
+   * Writes any number of keys. Not atomic: it works in steps, and `options` apply to each write. Up to 128 keys can
+   * share a revision. Writes nothing if an entry is invalid. If a key is given twice, its last value counts.
    * @example
    * await kv.setMany({ 'user/1': 'Ann', 'user/2': 'Bob' }, { ttl: '1h' });
    */

@@ -8,6 +8,7 @@ import {
   type ListPageResponse,
   type ListRequest,
 } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { TxnRequest } from '@kvorum/protocol/kvorum/v1/txn.js';
 import type { DeleteRequest, IncrementRequest, SetRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 
 interface Row {
@@ -36,10 +37,9 @@ export class ModelStore {
   #sessionsOpened = 0;
   /** The ttl of each lease by id. Leases never expire here. */
   readonly leases = new Map<bigint, number>();
-  /** Answers transactions. */
-  txn: (request: Uint8Array) => Uint8Array = () => {
-    throw new KvorumError('INTERNAL', 'no transaction is expected');
-  };
+  /** Answers a transaction that is sent alone. */
+  txn = (request: Uint8Array): Uint8Array =>
+    kvMethods.txn.response.encode(good(this.#setAll(kvMethods.txn.request.decode(request))).txn ?? {});
   /** How often each key was written. */
   readonly executions = new Map<string, number>();
 
@@ -147,12 +147,13 @@ export class ModelStore {
       .filter((key) => key.startsWith(begin) && key >= from && (to === '' || key < to));
   }
 
-  #result({ get, set, delete: delete_, increment, listPage, count }: BatchOperation): Init<BatchResult> {
+  #result({ get, set, delete: delete_, increment, txn, listPage, count }: BatchOperation): Init<BatchResult> {
     if (listPage !== undefined) return { listPage: this.#page(listPage) };
     if (count !== undefined) return { count: { count: this.#keysIn(count).length } };
     const write = set ?? delete_;
     let outcome: Outcome;
     if (increment !== undefined) outcome = this.#increment(increment);
+    else if (txn !== undefined) outcome = this.#setAll(txn);
     else outcome = write === undefined ? this.#read(get?.key ?? new Uint8Array(0)) : this.#write(write);
     if (!(outcome instanceof KvorumError)) return outcome;
     const { code, message } = grpcStatus(outcome);
@@ -176,9 +177,25 @@ export class ModelStore {
     return { increment: { value: valueOf(), revision: outcome.set?.revision } };
   }
 
+  /** A transaction that only has sets. Unlike in a node, each gets its own revision. */
+  #setAll(request: TxnRequest): Outcome {
+    const { compares = [], success = [] } = request.txn ?? {};
+    if (compares.length > 0 || success.some(({ set }) => set === undefined))
+      throw new Error('no such transaction is expected');
+    const plain = kvMethods.set.request.decode(new Uint8Array(0));
+    return this.#once(request, () => {
+      const results = success.map(({ set }) => ({ set: good(this.#execute({ ...plain, ...set })).set }));
+      return { txn: { succeeded: true, results, revision: this.revision } };
+    });
+  }
+
   #write(request: SetRequest | DeleteRequest): Outcome {
+    return this.#once(request, () => this.#execute(request));
+  }
+
+  #once(request: SetRequest | DeleteRequest | TxnRequest, execute: () => Outcome): Outcome {
     const { session: id, sequence, firstUnacknowledged } = request;
-    if (id === 0) return this.#execute(request);
+    if (id === 0) return execute();
     const session = this.sessions.get(id);
     if (session === undefined) return new KvorumError('SESSION_EXPIRED', 'the session is gone');
     for (; session.first < firstUnacknowledged; session.first += 1) session.outcomes.delete(session.first);
@@ -187,7 +204,7 @@ export class ModelStore {
     if (sequence < session.first || sequence >= session.first + this.window) {
       return new KvorumError('SEQUENCE_REFUSED', `${sequence} is not from ${session.first} on`);
     }
-    const outcome = this.#execute(request);
+    const outcome = execute();
     session.outcomes.set(sequence, outcome);
     return outcome;
   }

@@ -111,7 +111,7 @@ test('a name that is used again may have other shards, or none', async (t) => {
     await kv.setMany(letters);
     await node.cluster.keyspaces.drop('app');
     await node.cluster.keyspaces.create('app', settings);
-    assert.equal((await kv.setMany({ a: '1', b: '1' })).revision, 'shards' in settings ? 0 : 3);
+    assert.equal((await kv.setMany({ a: '1', b: '1' })).revision, 'shards' in settings ? 0 : 2);
     assert.equal(await kv.count(), 2);
   }
 });

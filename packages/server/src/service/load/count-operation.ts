@@ -29,6 +29,10 @@ const COUNTED_KEY_WORK = 32;
 /** A key of a page costs half as much as a get. */
 const FOUND_KEY_WORK = 2_048;
 
+/** So does a step of a transaction. The cost of the request includes its first steps. */
+const STEP_WORK = 2_048;
+const STEPS_INCLUDED = 8;
+
 /** What a request costs besides its rows and bytes, in puts of a batch. Default: 1. */
 export const requestCosts: Readonly<Record<string, number | undefined>> = {
   list: 8,
@@ -152,6 +156,7 @@ interface Branch {
 }
 
 function countTxn(sender: Sender, keyspace: string, { txn }: { txn: Transaction }, running: Promise<Branch>): void {
+  sender.noteWork(Math.max(0, txn.success.length - STEPS_INCLUDED) * STEP_WORK);
   const count = branchCounter(sender, keyspace, txn);
   running.then(count, (error: unknown) =>
     count(lacksRoom(error) ? { succeeded: true, results: txn.success.map(() => ({ kind: 'refused' })) } : undefined),
