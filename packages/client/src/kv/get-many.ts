@@ -38,7 +38,7 @@ export async function getMany(
   options: ReadOptions,
 ): Promise<(KeyValue | undefined)[]> {
   if (!Array.isArray(given)) throw invalidArgument('keys', 'getMany() needs an array of keys; for one key, use get()');
-  const keys = Array.from(given, takeBytes);
+  const keys = [...given].map(takeBytes);
   if ((options?.revision ?? 0) !== 0) {
     await requireOneSlot(list, keys, options);
     return (await readAll(list, keys, options)).map(({ row }) => row);
@@ -124,9 +124,9 @@ async function readAll(list: ListDeps, keys: readonly Bytes[], options: ReadOpti
     const pages = pagesOf(keys.slice(reads.length, reads.length + count));
     const group = await Promise.all(pages.map((page) => readPage(list, page, options)));
     let bytes = 0;
-    for (const read of group.flat()) {
-      reads.push(read);
-      bytes += READ_BYTES + (read.row === undefined ? 0 : KeyValue.bytesOf(read.row));
+    for (const page of group) {
+      reads.push(...page);
+      for (const { row } of page) bytes += READ_BYTES + (row === undefined ? 0 : KeyValue.bytesOf(row));
     }
     size.took(bytes, clock.nowMs() - beganMs);
     // Later keys may have larger values, or these were missing.

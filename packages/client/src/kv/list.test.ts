@@ -213,22 +213,26 @@ test('after a failure, a reverse list continues below its last row, at its revis
   await cluster.clock.until(client.close());
 });
 
-test('a list that is left early closes the list on its server', async () => {
-  const { cluster, client } = await start();
-  const list = client.list();
-  await cluster.clock.until(list.next().then(() => list.return()));
-  await cluster.clock.advance(10);
-  assert.deepEqual(
-    requests(cluster).map(({ start, pageToken, close }) => [toText(start), pageToken, close]),
-    [
-      ['', 0, false],
-      ['k3', 1, false],
-      ['k6', 2, true],
-    ],
-  );
-  assert.equal(new Set(cluster.seen('ListPage')).size, 1);
-  await cluster.clock.until(client.close());
-});
+for (const [count, expected] of [
+  [3, ['page 0', 'close 1 k3']],
+  [4, ['page 0', 'page 1 k3', 'page 2 k6', 'close 3 k9']],
+] as const) {
+  test(`a list reads ahead only after its first rows, and is closed on its server if it is left early: ${count} rows`, async () => {
+    const { cluster, client } = await start();
+    const list = client.list();
+    for (let row = 0; row < count; row += 1) await cluster.clock.until(list.next());
+    await cluster.clock.until(list.return());
+    await cluster.clock.advance(10);
+    assert.deepEqual(
+      requests(cluster).map(({ start, pageToken, close }) =>
+        `${close ? 'close' : 'page'} ${pageToken} ${toText(start)}`.trim(),
+      ),
+      expected,
+    );
+    assert.equal(new Set(cluster.seen('ListPage')).size, 1);
+    await cluster.clock.until(client.close());
+  });
+}
 
 test('a count takes one call, and no list', async () => {
   const { cluster, client } = await start();
@@ -265,7 +269,8 @@ test('a list that is read slowly shows the server that it advances, and one that
   for (const [msPerRow, pauseMs, expected] of [
     [10, 0, []],
     [10, 60_000, ['k6']],
-    [1_500, 0, ['k3', 'k6', 'k9']],
+    // After the first rows, the request for the second page shows it.
+    [1_500, 0, ['k6', 'k9']],
   ] as const) {
     const { cluster, client } = await start();
     const sleep = (ms: number) => new Promise<void>((resolve) => void cluster.clock.schedule(ms, resolve));

@@ -167,7 +167,10 @@ export function getPage(
   );
 }
 
-/** Asks for the next page while the reader has the present one. */
+/**
+ * Asks for the next page while the reader has the present one. Many readers want only a few rows, so it asks for the
+ * second page only when the reader comes back for more.
+ */
 async function* rowsOf(
   list: ListDeps,
   beginning: ReturnType<typeof beginningOf>,
@@ -183,19 +186,22 @@ async function* rowsOf(
   const branch = options[branchOption];
   if (branch !== undefined) branch.id = page.branchId;
   position.resolve(page.position);
+  const nextRows = ({ rows, revision }: Page): KeyValue[] =>
+    decodeNext(rows, ROWS_AT_ONCE, (row) =>
+      listedRow(prefix.within(row.key), row, revision).withStrictJson(strictJson),
+    );
   let ahead: Promise<Page> | undefined;
   try {
+    if (page.rows.at < page.rows.end) yield nextRows(page);
     for (;;) {
-      const { rows, revision, next } = page;
+      const { rows, next } = page;
       ahead = next && fetchPage(list, next, timeoutMs, signal);
       // The reader gets its error with the next page.
       ahead?.catch(() => undefined);
       let shownMs = next === undefined ? 0 : clock.nowMs();
       while (rows.at < rows.end) {
         if (rows.at > 0) requireOpen(list, signal);
-        yield decodeNext(rows, ROWS_AT_ONCE, (row) =>
-          listedRow(prefix.within(row.key), row, revision).withStrictJson(strictJson),
-        );
+        yield nextRows(page);
         if (next === undefined || clock.nowMs() - shownMs < ADVANCE_MS) continue;
         shownMs = clock.nowMs();
         notify(list, next, { pageToken: 0, limit: 1, keysOnly: true });
@@ -206,7 +212,9 @@ async function* rowsOf(
     }
   } finally {
     // The list was left early, so its node can close it.
-    ahead?.then(({ next }) => next && notify(list, next, { close: true })).catch(() => undefined);
+    const close = ({ next }: Page): void => next && notify(list, next, { close: true });
+    if (ahead === undefined) close(page);
+    else ahead.then(close).catch(() => undefined);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Reads of one shard, at any revision that is not compacted. They run in slices, so that long reads don't block the
- * event loop. Reads change nothing but the index's position and the cache of prefixes.
+ * event loop. Reads change nothing but the index's position and the caches of prefixes and records.
  */
 import { CompactedError, FutureRevisionError } from './errors.js';
 import { cloneBytes, EMPTY_BYTES } from '../base/bytes.js';
@@ -23,6 +23,7 @@ import { type Revision, SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
 import { LEASE_ROWS_START } from './side-row.js';
 import { ChainWalker } from './version-chain.js';
+import type { RecordCache } from './record-cache.js';
 import { verifyContent, verifyOutline } from './record-checksums.js';
 
 /** Default limits of a slice. */
@@ -44,8 +45,8 @@ const SCANNED_BYTES_PER_COST = 256;
 const DUE_SCAN_COST_MAX = 2_000;
 
 /**
- * Keys that were written in their order have neighbouring records. After so many of them, the rest is read with a scan of
- * the store, which takes half the time of lookups, but costs ten of them to begin.
+ * Keys that were written in their order have neighbouring records. After so many lookups of them in the store, the rest is
+ * read with a scan, which takes half the time of lookups, but costs ten of them to begin.
  */
 const IN_ORDER_MIN = 32;
 
@@ -57,9 +58,15 @@ export class Reader {
   readonly #state: ShardState;
   readonly #walker: ChainWalker;
   readonly #rows = new RowReader();
+  readonly #cache: RecordCache | undefined;
+  readonly #owner: number;
+  /** How many newest records neither the ring nor the cache had. */
+  #misses = 0;
 
-  constructor(state: ShardState) {
+  constructor(state: ShardState, cache: RecordCache | undefined) {
     this.#state = state;
+    this.#cache = cache;
+    this.#owner = cache?.newOwner() ?? 0;
     this.#walker = new ChainWalker(state);
   }
 
@@ -78,6 +85,12 @@ export class Reader {
   peek(key: Uint8Array, revision: number | undefined): ScannedRow | undefined {
     const record = this.#recordOf(key, revision, SUB_END);
     return record && reusedRow.read(record);
+  }
+
+  /** Reads the key's value as a command would, which never uses the cache. @throws CorruptError */
+  verify(key: Uint8Array): void {
+    const { index } = this.#state;
+    if (index.locate(key) && !index.state.isTombstone) this.#state.requireRecord(index.state.main, index.state.sub);
   }
 
   #recordOf(key: Uint8Array, revision: number | undefined, subEnd: number): Uint8Array | undefined {
@@ -141,11 +154,13 @@ export class Reader {
     let goesOn = load(index.seek(reverse ? range.end : range.start, scan));
     for (let inOrder = 0; goesOn;) {
       const { main, sub } = index.state;
+      const misses = this.#misses;
       const record = keysOnly ? undefined : this.#recordAt(revision, subEnd);
       goesOn = add(keysOnly ? this.#keyRow(revision, subEnd) : record && read(record));
-      inOrder = !keysOnly && isNextRecord(main, sub, index.state) ? inOrder + 1 : 0;
-      if (goesOn && inOrder === IN_ORDER_MIN)
-        this.#whileInOrder(revision, subEnd, (stored) => (goesOn = add(read(stored))));
+      inOrder = isNextRecord(main, sub, index.state) ? inOrder + this.#misses - misses : 0;
+      if (!goesOn || inOrder < IN_ORDER_MIN) continue;
+      this.#whileInOrder(revision, subEnd, (stored) => (goesOn = add(read(stored))));
+      inOrder = 0;
     }
     return { nextKey, revision, cost: this.#cost(looked, recordReads) };
   }
@@ -161,6 +176,7 @@ export class Reader {
         return false;
       this.#state.recordReads += 1;
       verifyContent(main, sub, record);
+      this.#cache?.add(this.#owner, main, sub, record);
       return add(record);
     });
   }
@@ -305,7 +321,22 @@ export class Reader {
   #recordAt(revision: number, subEnd: number): Uint8Array | undefined {
     const { state } = this.#state.index;
     if (!this.#isNewest(revision, subEnd)) return this.#walker.recordAt(state.main, state.sub, revision, subEnd);
-    return state.isTombstone ? undefined : this.#state.requireRecord(state.main, state.sub);
+    return state.isTombstone ? undefined : this.#newestRecord(state.main, state.sub);
+  }
+
+  /** Only the newest record of a live key may come from the cache: an older one may have been compacted. */
+  #newestRecord(main: number, sub: number): Uint8Array {
+    if (main >= this.#state.ring.oldestMain) return this.#state.requireRecord(main, sub);
+    const cached = this.#cache?.get(this.#owner, main, sub);
+    if (cached !== undefined) {
+      // Slices end at the same rows with and without the cache.
+      this.#state.recordReads += 1;
+      return cached;
+    }
+    const stored = this.#state.requireRecord(main, sub);
+    this.#misses += 1;
+    this.#cache?.add(this.#owner, main, sub, stored);
+    return stored;
   }
 
   #existsAt(revision: number, subEnd: number): boolean {
@@ -314,7 +345,7 @@ export class Reader {
     return this.#recordAt(revision, subEnd) !== undefined;
   }
 
-  /** The store's views are invalid after the next read of the slice, so the row gets its own bytes. */
+  /** Views of the store and the cache are invalid after the next read of the slice, so the row gets its own bytes. */
   readonly #ownedRow = (record: Uint8Array): Row =>
     this.#rows.read(this.#state.ring.bytes.buffer === record.buffer ? record : cloneBytes(record));
 

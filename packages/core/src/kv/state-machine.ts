@@ -45,6 +45,7 @@ import type {
   SliceEnd,
 } from './read-types.js';
 import { Reader, SLICE_COST_MAX, SLICE_ROWS_MAX } from './reader.js';
+import type { RecordCache } from './record-cache.js';
 import type { Revision } from './revision.js';
 import { ShardState } from './shard-state.js';
 import type { Shares } from './shares.js';
@@ -63,6 +64,8 @@ export interface StateMachineDeps {
 export interface StateMachineOptions {
   /** Size limit of the memory ring in bytes, at least 2 MiB. Default {@link RING_BYTES_MAX}. See `isFull`. */
   readonly ringBytesMax?: number;
+  /** The same for all shards of a node. Default: none. */
+  readonly recordCache?: RecordCache | undefined;
   /** Memory for sorting keys in a rebuild. Default: the limit in `index-builder.ts`. */
   readonly builderBytesMax?: number;
   /**
@@ -96,7 +99,7 @@ export class StateMachine {
     this.#state = state;
     const { sliceKeysMax = APPLY_SLICE_KEYS_MAX, featureLevelMax = FEATURE_LEVEL_MAX, misread } = options;
     this.#applier = new Applier(state, { sliceKeysMax, featureLevelMax, misread });
-    this.#reader = new Reader(state);
+    this.#reader = new Reader(state, options.recordCache);
     this.#history = new History(state);
     this.#compactor = new Compactor(state);
     this.#flushBatcher = new FlushBatcher(state);
@@ -425,6 +428,11 @@ export class StateMachine {
   /** Like {@link get}, for a reader of many keys that copies each row at once. */
   peek(key: Uint8Array, revision?: number): ScannedRow | undefined {
     return this.#reader.peek(key, revision);
+  }
+
+  /** See {@link Reader.verify}. @throws CorruptError */
+  verify(key: Uint8Array): void {
+    this.#reader.verify(key);
   }
 
   /** One slice of a range in key order. @throws CompactedError, FutureRevisionError, CorruptError */

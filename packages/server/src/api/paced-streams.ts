@@ -8,7 +8,7 @@ import { keyAfter } from '@kvorum/protocol';
 import type { AnswerRoom } from '../service/answer-room.js';
 import { historyChanged } from '../service/history-id.js';
 import type { KeyValue, Listing, ListOptions, Watch, WatchBatch, WatchOptions } from '../service/kv-service.js';
-import { listingOf, type PagedList } from '../service/list-pages.js';
+import { listingOf, type PagedList, ROW_BYTES } from '../service/list-pages.js';
 import { ignore } from '../service/streams.js';
 import { batchBytes, forget } from '../service/watch/change.js';
 import { SMALL_BODY_BYTES } from '../shard/transfer-pool.js';
@@ -23,8 +23,6 @@ export interface StreamReceiver {
 export const waitingWatch = { bytes: undefined, isWritten: true };
 /** An item that is read again can have grown. Up to this multiple, the room that it has waited for is enough. */
 export const GROWTH_MAX = 2;
-/** What a row takes besides its key and value. */
-const ROW_BYTES = 100;
 
 export type PacedWatch = Omit<Watch, 'state'>;
 type OpenWatch = (options: WatchOptions) => Promise<Watch>;

@@ -193,7 +193,7 @@ export interface QueueFigures {
 }
 
 export interface MemoryPart {
-  readonly part: 'data' | 'uploads' | 'answers';
+  readonly part: 'data' | 'uploads' | 'answers' | 'cache';
   readonly usedBytes: number;
   readonly limitBytes: number;
 }

@@ -48,7 +48,7 @@ export function lendMemory({ budget, ports }: NodeParts, watches: WatchMemory): 
   if (!Number.isFinite(budget.plan.total)) return 0;
   const connections = ports.clientPort?.connections;
   const { freeBytes, ended } = lend(budget.plan, budget.dataBytes, connections ? [watches, connections] : [watches]);
-  budget.answers.lend(freeBytes);
+  budget.lend(freeBytes);
   return ended;
 }
 

@@ -159,6 +159,7 @@ export function machineOptions({ budget, deps, options }: ShardsDeps, shard: num
   const { misread, protocolMax = PROTOCOL_MAX } = deps;
   return {
     ringBytesMax: options.ringBytes,
+    recordCache: budget.cache,
     builderBytesMax: Math.min(BUILDER_BYTES_MAX, 2 * budget.plan.buffer),
     featureLevelMax: featureLevelOf(protocolMax),
     misread: misread && ((entry: Uint8Array, index: number) => misread(shard, entry, index)),

@@ -5,7 +5,7 @@ export const memoryMetricRows: readonly MetricRow[] = [
   {
     type: 'gauge',
     name: 'kvorum_memory_used_bytes',
-    help: 'What the node counts in each part of memoryBytes: data, uploads, answers.',
+    help: 'What the node counts in each part of memoryBytes: data, uploads, answers, cache.',
     labels: ['part'],
     read: ({ counts }) => counts.memory.map(({ part, usedBytes }) => [{ part }, usedBytes]),
   },

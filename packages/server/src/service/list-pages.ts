@@ -11,6 +11,11 @@ import { keyValueOf } from './shard-reader.js';
 /** A page is read in one slice, which takes less than 5 ms. It ends with the row that reaches these bytes. */
 export const PAGE_ROWS_MAX = 1_000;
 export const PAGE_BYTES_MAX = 256 * 1024;
+/** What a row takes in an answer besides its key and value. */
+export const ROW_BYTES = 100;
+
+/** The pages of a part grow faster than those of a whole list, because each can cost a round trip between nodes. */
+export const PART_GROWTH = 4;
 
 export interface RowPage {
   /** An encoded `kvorum.v1.Rows`. Its last reader clears it, because generators keep their last item while they wait. */
@@ -20,6 +25,8 @@ export interface RowPage {
   readonly bytes: number;
   /** No later row comes before this key. Undefined if there is none. */
   readonly nextKey: Uint8Array | undefined;
+  /** Only in a merged list: about the memory that it keeps until its next page. */
+  readonly keptBytes?: number;
 }
 
 export interface PagedList extends Pick<Listing, 'revision' | 'cursor'> {
@@ -40,11 +47,13 @@ export interface PageLimits {
   readonly rows: number;
   readonly bytes: number;
   /**
-   * The first page has this limit, and leaves out a larger value. In a whole list, the limit doubles with each page. A
-   * part's second page has the full limit, and leaves out a value above that.
+   * The first page has this limit, and leaves out a larger value. In a whole list, the limit doubles with each page. In a
+   * part, it grows by {@link PART_GROWTH}, and a value above the full limit is left out until a page has had that limit.
    */
   readonly firstBytes?: number | undefined;
   readonly isWhole?: boolean | undefined;
+  /** No reader continues the list after its `limit`. Like `markFinal`, but known in time to save the pin. */
+  readonly endsAtLimit?: boolean | undefined;
   /** Always sent, because a node of 0.7.0 would otherwise answer with single rows in place of a {@link RowPage}. */
   readonly isPacked?: boolean | undefined;
   /** The node that asks wants the first page with the answer to its call. */

@@ -17,13 +17,16 @@ import { noChecks } from './authorizer.js';
 import { defaultLimits } from './request-limits.js';
 import { createKv } from './kv-facade.js';
 import type { KeyValue, Listing, PutOptions } from './kv-service.js';
+import { fullPages, type ListRequest } from './list-pages.js';
+import { operations } from './operations/operations.js';
+import { TURN_MS } from './read-scheduler.js';
 import { ShardKvService } from './shard-kv-service.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 /** A service over one state machine: reads are allowed and commands applied at once. */
 class Rig {
-  readonly clock = new ManualClock();
+  readonly clock: ManualClock;
   machine = createStateMachine({ store: EMPTY_STORE });
   unreadable: FailureReason | undefined;
   stalenessMs: number | undefined;
@@ -36,7 +39,8 @@ class Rig {
     createExecute({ authorizer: noChecks, limits: defaultLimits, findService: () => this.service }),
   );
 
-  constructor() {
+  constructor(clock = new ManualClock()) {
+    this.clock = clock;
     const shard: ShardAccess = {
       hasLeader: () => true,
       propose: () => assert.fail('no command is expected'),
@@ -140,6 +144,65 @@ test('a compaction keeps what a list needs, also one stopped with a cursor, unti
   assert.equal(await restOf(next.pages[Symbol.asyncIterator]()), 10);
   rig.clock.advance(20_000);
   assert.equal(await neededFrom(), revision + 3, 'a page after the first holds nothing longer');
+});
+
+test('a short list or count takes no pin and no timer, unless its reader may continue it', async () => {
+  const final = { ...fullPages, endsAtLimit: true };
+  const cases: readonly (readonly ['list' | 'count', ListRequest, isHeld: boolean])[] = [
+    ['count', {}, false],
+    ['list', { prefix: bytes('key299') }, false],
+    ['list', { prefix: bytes('none') }, false],
+    ['list', { limit: 20, page: final }, false],
+    ['list', { limit: 20, page: final, revision: 2_000 }, false],
+    ['list', { limit: 20 }, true],
+    // Such a page may have to wait for memory, and is then read again.
+    ['list', { limit: 500, page: final }, true],
+    // A merged list may stop before it has used the page of this part.
+    ['list', { prefix: bytes('key299'), page: { rows: 100, bytes: 10_000 } }, true],
+  ];
+  for (const [name, request, isHeld] of cases) {
+    const rig = new Rig();
+    const timers = rig.clock.timerCount;
+    await operations[name].run(rig.service, request, undefined, undefined, undefined, undefined);
+    rig.apply(encodePut(bytes('key0'), bytes('newer')));
+    const { currentRevision } = rig.machine;
+    rig.apply(encodeCompact(currentRevision));
+    const isWaitedFor = (await rig.service.compactable(currentRevision)) < currentRevision;
+    assert.deepEqual(
+      [rig.clock.timerCount > timers, !rig.canCompact(), isWaitedFor],
+      [isHeld, isHeld, isHeld],
+      JSON.stringify(request),
+    );
+  }
+});
+
+test('many short lists and counts at once take turns, and each shows the revision that it names', async () => {
+  const rig = new Rig(new ManualClock({ isStepped: true }));
+  let [reads, slowMs] = [0, 0];
+  const nowMs = rig.clock.nowMs.bind(rig.clock);
+  rig.clock.nowMs = () => nowMs() + slowMs;
+  for (const name of ['scan', 'count'] as const) {
+    const read = rig.machine[name].bind(rig.machine) as (...args: unknown[]) => never;
+    rig.machine[name] = (...args: unknown[]) => {
+      [reads, slowMs] = [reads + 1, slowMs + 1];
+      return read(...args);
+    };
+  }
+  const [prefix, first] = [bytes('new'), rig.machine.currentRevision];
+  const list = async () => {
+    const { pages, revision } = await rig.kv.list({ prefix });
+    return { count: await restOf(pages[Symbol.asyncIterator]()), revision };
+  };
+  const all = Array.from({ length: 20 }, (_, at) => (at % 2 === 0 ? list() : rig.kv.count({ prefix })));
+  for (let turn = 1; reads < all.length; turn += 1) {
+    await setImmediate();
+    assert.equal(reads, turn * TURN_MS);
+    rig.apply(encodePut(bytes(`new${turn}`), prefix));
+    rig.apply(encodeCompact(rig.machine.currentRevision));
+    assert.ok(rig.canCompact());
+    rig.clock.runDeferred();
+  }
+  for (const { count, revision } of await Promise.all(all)) assert.equal(count, revision - first);
 });
 
 test('a list of a state that a snapshot replaced ends with an error that can be retried', async () => {

@@ -202,7 +202,7 @@ export class ShardReader {
   requireIntact(keys: () => readonly Uint8Array[]): void {
     const machine = this.#shard.machine();
     if (typeof machine === 'string' || !this.#shard.keepsDamagedValues()) return;
-    for (const key of keys()) this.now(() => machine.get(key));
+    for (const key of keys()) this.now(() => machine.verify(key));
   }
 
   /** Runs the work to its end, and lets other work run between its slices. */

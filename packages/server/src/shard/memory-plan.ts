@@ -1,6 +1,7 @@
 /**
  * Divides `memoryBytes` into the parts that each kind of use can count on: leaked watches stop no writes, and uploads
- * no reads. `lending.ts` lends what is unused. Pure. docs/memory.md has the same table.
+ * no reads. `lending.ts` lends what is unused, and the cache of records gets a part of what is then left. Pure.
+ * docs/memory.md has the same table.
  *
  * Use is calculated ten times a second, not measured. That leaves out headers, small bodies, the small rows of open
  * lists, the gaps of deleted keys, what `malloc` keeps, and some 100 bytes for each record while a start builds an

@@ -8,6 +8,7 @@
  * memory. Nothing is measured: the process keeps freed memory for a while, and simulations must repeat.
  */
 import { DELETED_KEY_BYTES } from '@kvorum/core/kv/lease-keys.js';
+import { RecordCache } from '@kvorum/core/kv/record-cache.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { MemoryPart } from '../env/node-metrics.js';
 import type { FlushMutex } from '../storage/stores/flush-mutex.js';
@@ -52,6 +53,9 @@ const RESERVE_FROM_MAX = 2;
 /** Replicas that are flushed as often as one alone would be. If more have changes, each waits longer. */
 const FLUSHING_REPLICAS = 2;
 
+/** The cache takes only this part of the unused memory, because what it gives back is freed late. */
+const CACHE_SHARE = 1 / 4;
+
 /** As multiples of the memory for data. */
 export const memoryLevels = {
   /** `health` warns, and history goes early where that helps. */
@@ -73,6 +77,7 @@ export class NodeBudget {
   readonly plan: MemoryPlan;
   readonly uploads: TransferPool;
   readonly answers: TransferPool;
+  readonly cache = new RecordCache();
   /** Counts as data: what the copies of running splits take when they are complete. */
   splitBytes = 0;
   #dataBytes = 0;
@@ -143,7 +148,19 @@ export class NodeBudget {
       { part: 'data', usedBytes: this.#dataBytes, limitBytes: data },
       { part: 'uploads', usedBytes: this.uploads.usedBytes, limitBytes: transfers },
       { part: 'answers', usedBytes: this.answers.usedBytes, limitBytes: transfers },
+      { part: 'cache', usedBytes: this.cache.usedBytes, limitBytes: this.cache.limitBytes },
     ];
+  }
+
+  /**
+   * Call it with every tick, with what keys, watches and connections leave. Answers may borrow that. The cache gives way
+   * to all of them, and is gone before the node warns of its keys.
+   */
+  lend(freeBytes: number): void {
+    this.answers.lend(freeBytes);
+    // An answer takes twice its size while it is built.
+    const unused = freeBytes - 2 * this.answers.usedBytes;
+    this.cache.limitTo(Math.min(CACHE_SHARE * unused, this.roomBelow('near')));
   }
 
   /** What data can still grow by until it reaches the level. */

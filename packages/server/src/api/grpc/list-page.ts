@@ -71,7 +71,7 @@ export async function listPage(
       return page;
     }
     page.pageToken = call.openLists.newToken();
-    call.openLists.keep(list, call.caller, requestAfter(request, page), call.server.connection);
+    call.openLists.keep(list, call.caller, requestAfter(request, page), call.server.connection, page.keptBytes);
     list = undefined;
     return page;
   } finally {
@@ -94,7 +94,7 @@ async function pageOfKeys(
 
 async function open(request: ListRequest, call: MethodCall, batch: BatchLimits | undefined): Promise<OpenList> {
   const firstBytes = Math.min(request.pageBytes || PAGE_BYTES_MAX, batch?.pageBytes ?? PAGE_BYTES_MAX, PAGE_BYTES_MAX);
-  const options = { ...listOptions(request), page: { ...fullPages, firstBytes } };
+  const options = { ...listOptions(request), page: { ...fullPages, firstBytes, endsAtLimit: true } };
   const {
     cursor = '',
     pages,
@@ -114,7 +114,7 @@ function openAgain(request: ListRequest, call: MethodCall, batch: BatchLimits | 
 async function nextPage({ revision, branchId = 0, cursor, pages }: OpenList) {
   const next = await pages.next();
   assert(next.done !== true, 'a list has a page until one says that it is the last');
-  const { rows, count, nextKey = EMPTY_BYTES } = next.value;
+  const { rows, count, nextKey = EMPTY_BYTES, keptBytes = 0 } = next.value;
   next.value.rows = EMPTY_BYTES;
-  return { rows, count, nextKey, revision, branchId, cursor, pageToken: 0 };
+  return { rows, count, nextKey, revision, branchId, cursor, pageToken: 0, keptBytes };
 }

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { decodeListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { HELD_MS_MAX, IDLE_MS } from '../../compaction/limits.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
-import { MERGED_WEIGHT, OPEN_LISTS_MAX, OpenLists } from './open-lists.js';
+import { BYTES_PER_WEIGHT, OPEN_LISTS_MAX, OpenLists, WEIGHT_MAX } from './open-lists.js';
 
 function start() {
   const clock = new ManualClock();
   const lists = new OpenLists(clock);
   const closed: number[] = [];
   const final: number[] = [];
-  const keep = (cursor = '', connection = {}) => {
+  const keep = (cursor = '', connection = {}, keptBytes = 0) => {
     const request = { ...decodeListRequest(new Uint8Array(0)), pageToken: lists.newToken() };
     const pages = {
       next: () => assert.fail(),
@@ -20,7 +20,7 @@ function start() {
       },
     };
     const markFinal = () => void final.push(request.pageToken);
-    lists.keep({ revision: 1, cursor, pages, markFinal }, { userId: 1 }, request, connection);
+    lists.keep({ revision: 1, cursor, pages, markFinal }, { userId: 1 }, request, connection, keptBytes);
     return request;
   };
   return { clock, lists, closed, final, keep };
@@ -45,10 +45,15 @@ test('above the limit, the oldest lists are closed', () => {
   const { closed, keep } = start();
   for (let count = 0; count <= OPEN_LISTS_MAX; count += 1) keep();
   assert.deepEqual(closed, [1]);
-  keep('of several slots');
+  const closedBy = (keptBytes: number): number => {
+    const before = closed.length;
+    keep('of several slots', {}, keptBytes);
+    return closed.length - before;
+  };
+  assert.deepEqual([BYTES_PER_WEIGHT, BYTES_PER_WEIGHT + 1, 2 ** 30].map(closedBy), [1, 2, WEIGHT_MAX]);
   assert.deepEqual(
     closed,
-    Array.from({ length: 1 + MERGED_WEIGHT }, (_, at) => 1 + at),
+    Array.from({ length: 4 + WEIGHT_MAX }, (_, at) => 1 + at),
   );
 });
 

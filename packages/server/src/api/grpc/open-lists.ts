@@ -16,8 +16,9 @@ import { ignore } from '../../service/streams.js';
 
 /** A list of one shard keeps no rows while it waits. */
 export const OPEN_LISTS_MAX = 1_024;
-/** A list of several slots keeps a page of each shard, so it counts as this many. */
-export const MERGED_WEIGHT = 32;
+/** A list of several slots keeps a page of each shard. It counts once for each so many bytes, up to a maximum. */
+export const BYTES_PER_WEIGHT = 128 * 1024;
+export const WEIGHT_MAX = 32;
 
 export interface OpenList extends Pick<PagedList, 'markFinal'> {
   readonly revision: number;
@@ -32,6 +33,7 @@ interface Waiting {
   readonly caller: Caller;
   /** The encoded request that continues it. */
   readonly request: Uint8Array;
+  readonly weight: number;
   timer: Timer;
 }
 
@@ -54,7 +56,7 @@ export class OpenLists {
   }
 
   /** Keeps the list until this caller sends this request. */
-  keep(list: OpenList, caller: Caller, request: ListRequest, connection: object): void {
+  keep(list: OpenList, caller: Caller, request: ListRequest, connection: object, keptBytes: number): void {
     const { pageToken } = request;
     // A list of several slots keeps rows, so it waits only briefly.
     let leftMs = list.cursor === '' ? HELD_MS_MAX : IDLE_MS;
@@ -66,9 +68,11 @@ export class OpenLists {
       if (isGone || leftMs <= 0) this.#close(pageToken);
       else waiting.timer = this.#clock.setTimer(IDLE_MS, check);
     };
-    const waiting = { list, caller, request: encodeListRequest(request), timer: this.#clock.setTimer(IDLE_MS, check) };
+    const weight = Math.min(Math.ceil(keptBytes / BYTES_PER_WEIGHT) || 1, WEIGHT_MAX);
+    const timer = this.#clock.setTimer(IDLE_MS, check);
+    const waiting = { list, caller, request: encodeListRequest(request), weight, timer };
     this.#waiting.set(pageToken, waiting);
-    this.#weight += weightOf(list);
+    this.#weight += weight;
     this.#closeOldest();
   }
 
@@ -101,7 +105,7 @@ export class OpenLists {
     const waiting = this.#waiting.get(token);
     if (waiting === undefined) return undefined;
     this.#waiting.delete(token);
-    this.#weight -= weightOf(waiting.list);
+    this.#weight -= waiting.weight;
     waiting.timer.cancel();
     return waiting.list;
   }
@@ -109,8 +113,4 @@ export class OpenLists {
 
 export function closeList(list: OpenList | undefined): void {
   list?.pages.return?.().catch(ignore);
-}
-
-function weightOf({ cursor }: OpenList): number {
-  return cursor === '' ? 1 : MERGED_WEIGHT;
 }

@@ -39,6 +39,18 @@ for (const keyspace of ['default', 'orders']) {
     store.scan(0, 0, (_main, _sub, record) => !hasChecksums(record) || assert.fail('a checksum in a backup'));
   });
 
+  test(`${keyspace}: the only copy refuses to increment a damaged value, also if the cache has the right one`, async (t) => {
+    const { cluster, kv, replica, read, damage, warning } = await setUp(t, keyspace, 1, 1, 'off');
+    replica(1).machine?.limitRing(Number.POSITIVE_INFINITY, 0);
+    assert.equal(await read(1), '1000');
+    damage(1);
+    assert.equal(await read(1), '1000');
+    await assert.rejects(cluster.drive(kv(1).increment(key)), { code: 'CORRUPT' });
+    assert.match(warning(1, 'VALUES_DAMAGED'), /\(modRevision 2\)/);
+    await cluster.drive(kv(1).increment(other));
+    assert.equal(await read(1, other), '1001');
+  });
+
   test(`${keyspace}: while another voter is down, the repair waits`, async (t) => {
     const { cluster, shard, replica, read, damage } = await setUp(t, keyspace, 3);
     await cluster.machine(3).stop();

@@ -1,7 +1,7 @@
 /**
  * A list of several slots: the lists of all shards, merged in key order. Each shard is read at its own revision, so the
- * list has every write that was acknowledged before the call, but does not show one moment. It keeps one small page of
- * each shard. One such page can last for long, so the list tells that shard meanwhile that it advances.
+ * list has every write that was acknowledged before the call, but does not show one moment. It keeps a page of each
+ * shard. These begin small and grow, so it reads little more than its reader takes. One such page can last for long, so the list tells that shard meanwhile that it advances.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
@@ -16,6 +16,7 @@ import {
   PAGE_BYTES_MAX,
   PAGE_ROWS_MAX,
   type PagedList,
+  PART_GROWTH,
   packRows,
   type RowPage,
   unpackRows,
@@ -30,6 +31,10 @@ export const MERGED_BYTES_KEPT = 4 * 1024 * 1024;
 
 /** With a limit, a shard's page has twice its share of the rows and this many more, so that one page mostly suffices. */
 const SPARE_ROWS = 8;
+
+/** About the memory of a decoded row besides its bytes, and of a shard's open list. */
+const DECODED_ROW_BYTES = 300;
+const PART_BYTES = 3 * 1024;
 
 export async function mergedList(
   shards: Omit<Shards<ListRequest, PagedList>, 'clock' | 'watchTotals'> & { readonly clock: Pick<Clock, 'nowMs'> },
@@ -47,6 +52,8 @@ export async function mergedList(
     // Many lists end with their first page.
     firstBytes: Math.ceil((2 * (firstBytes ?? PAGE_BYTES_MAX)) / length),
   };
+  const small = { pages: 0, bytes: Math.min(page.bytes, PAGE_BYTES_MAX) / 2 };
+  for (let bytes = page.firstBytes; bytes <= small.bytes; bytes *= PART_GROWTH) small.pages += 1;
   const open = async (slots: Slots, own: ListRequest): Promise<Part> => {
     const listing = await shards.run(slots, { ...own, reverse, page });
     const part = new Part(listing, slots, shards.clock);
@@ -85,7 +92,7 @@ export async function mergedList(
   return {
     revision: 0,
     cursor: cursorAt(ranges, revisions, branchIds),
-    pages: pagesOf(parts, queue, { limit, rowsMax, firstBytes, openHalves, showAdvance }),
+    pages: pagesOf(parts, queue, { limit, rowsMax, firstBytes, small, openHalves, showAdvance }),
     markFinal: () => parts.forEach(({ listing }) => listing.markFinal?.()),
   };
 }
@@ -96,6 +103,8 @@ interface Merge {
   /** Of a page. */
   readonly rowsMax: number;
   readonly firstBytes: number | undefined;
+  /** The small pages of a part: at most so many at its start, each up to about so many bytes. */
+  readonly small: { readonly pages: number; readonly bytes: number };
   readonly openHalves: (part: Part) => Promise<Part[]>;
   readonly showAdvance: (part: Part) => void;
 }
@@ -103,10 +112,11 @@ interface Merge {
 async function* pagesOf(
   parts: Part[],
   queue: PartQueue,
-  { limit, rowsMax, firstBytes, openHalves, showAdvance }: Merge,
+  { limit, rowsMax, firstBytes, small, openHalves, showAdvance }: Merge,
 ): AsyncGenerator<RowPage> {
   const page: KeyValue[] = [];
-  let bytesLeft = firstBytes ?? PAGE_BYTES_MAX;
+  let bytesMax = firstBytes ?? PAGE_BYTES_MAX;
+  let bytesLeft = bytesMax;
   // A first page with a limit of its own has only what the shards have sent at first, so it has no large value.
   let mayFetch = firstBytes === undefined;
   let isComplete = false;
@@ -115,13 +125,15 @@ async function* pagesOf(
       const part = queue.take();
       if (part === undefined) break;
       if (page.length === rowsMax || bytesLeft <= 0 || (part.needsPage && !mayFetch)) {
-        yield packRows(page.splice(0), part.key);
-        [bytesLeft, mayFetch] = [PAGE_BYTES_MAX, true];
+        const keptBytes = parts.reduce((sum, each) => sum + each.keptBytes, 0);
+        yield { ...packRows(page.splice(0), part.key), keptBytes };
+        bytesMax = Math.min(2 * bytesMax, PAGE_BYTES_MAX);
+        [bytesLeft, mayFetch] = [bytesMax, true];
         parts.forEach(showAdvance);
       }
       try {
         if (part.needsPage) {
-          for (const each of parts) each.askForSecondPage();
+          for (const each of parts) each.askAhead(Math.min(part.pagesRead, small.pages), small.bytes);
           await part.fetch();
         } else {
           bytesLeft -= part.moveRowTo(page);
@@ -146,6 +158,7 @@ async function* pagesOf(
 class Part {
   readonly listing: PagedList;
   readonly slots: Slots;
+  pagesRead = 0;
   readonly #pages: AsyncIterator<RowPage>;
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** When its shard last heard of it. */
@@ -153,8 +166,8 @@ class Part {
   #rows: readonly KeyValue[] = [];
   #at = 0;
   #nextKey: Uint8Array | undefined;
-  #pagesRead = 0;
-  #second: Promise<IteratorResult<RowPage>> | undefined;
+  #pageBytes = 0;
+  #ahead: Promise<IteratorResult<RowPage>> | undefined;
 
   constructor(listing: PagedList, slots: Slots, clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -170,6 +183,12 @@ class Part {
 
   get needsPage(): boolean {
     return this.#at >= this.#rows.length && this.#nextKey !== undefined;
+  }
+
+  /** With the page that it has asked for. */
+  get keptBytes(): number {
+    const bytes = this.#pageBytes + this.#rows.length * DECODED_ROW_BYTES;
+    return PART_BYTES + bytes * (this.#ahead === undefined ? 1 : 1 + PART_GROWTH);
   }
 
   /** Returns the bytes of the row. */
@@ -190,19 +209,24 @@ class Part {
     return isSilent;
   }
 
-  /** First pages are small, so all end at about the same row. One after the other, each would cost a round trip. */
-  askForSecondPage(): void {
-    if (this.#pagesRead !== 1 || this.#nextKey === undefined || this.#second !== undefined) return;
-    this.#second = this.#pages.next();
+  /**
+   * Asks for the next page, unless it has read more than `pages`, or its page has more than `bytes`. The small pages of
+   * all parts end at about the same row. One after the other, each would cost a round trip.
+   */
+  askAhead(pages: number, bytes: number): void {
+    const isSmall = this.pagesRead <= pages && this.#pageBytes <= bytes;
+    if (!isSmall || this.#nextKey === undefined || this.#ahead !== undefined) return;
+    this.#ahead = this.#pages.next();
     // `fetch` gets its error.
-    this.#second.catch(ignore);
+    this.#ahead.catch(ignore);
   }
 
   async fetch(): Promise<void> {
     this.#heardMs = this.#clock.nowMs();
-    this.#pagesRead += 1;
-    const next = await (this.#second ?? this.#pages.next());
-    this.#second = undefined;
+    this.pagesRead += 1;
+    const next = await (this.#ahead ?? this.#pages.next());
+    this.#ahead = undefined;
+    this.#pageBytes = next.done === true ? 0 : next.value.bytes;
     this.#rows = next.done === true ? [] : unpackRows(next.value);
     this.#at = 0;
     this.#nextKey = next.done === true ? undefined : next.value.nextKey;

@@ -1,12 +1,14 @@
 /**
- * Lists and counts of one keyspace. Each shows one revision, which is protected from compaction meanwhile. The work is
- * done in slices of a few milliseconds, which take turns with those of other reads (`read-scheduler.ts`).
+ * Lists and counts of one keyspace. Each shows one revision. The work is done in slices of a few milliseconds, which
+ * take turns with those of other reads (`read-scheduler.ts`). Most need only one slice. If another follows, the revision
+ * is pinned, which protects it from compaction.
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange, RangeOptions, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import { encodeRow } from '@kvorum/protocol/kvorum/v1/read.js';
+import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import type { Receiver } from '../answer-room.js';
 import type { HeldPin } from '../held-revisions.js';
 import type { CountOptions, ListOptions } from '../kv-service.js';
@@ -16,6 +18,9 @@ import {
   PAGE_BYTES_MAX,
   PAGE_ROWS_MAX,
   type PagedList,
+  type PageLimits,
+  PART_GROWTH,
+  ROW_BYTES,
   type RowPage,
 } from '../list-pages.js';
 import { listStreaming } from '../list-streaming.js';
@@ -38,14 +43,8 @@ interface Pinned {
   readonly pin: HeldPin;
 }
 
-interface ListRun {
-  readonly options: ListRequest;
-  readonly range: KeyRange;
-  /** When the list started. Undefined if compaction need not wait for the list to be continued. */
-  readonly beganMs: number | undefined;
-  readonly receiver: Receiver | undefined;
-  isFinal: boolean;
-}
+/** A row counts at least so much in the page of a part, so that a small page has few rows also without values. */
+const PART_BYTES_PER_ROW = 32;
 
 export const listOperations = {
   list: defineOperation<ListRequest, PagedList>({
@@ -57,15 +56,9 @@ export const listOperations = {
     check: checkListRequest,
     streaming: listStreaming,
     merge: mergedList,
-    async run(service, options, timeoutMs, _owner, receiver) {
-      const found = await pinned(service, options, timeoutMs);
-      // A list at a given revision either continues a list whose revision is already held, or has no known start time.
-      const beganMs = options.revision === undefined ? service.clock.nowMs() : undefined;
-      // The caller may change its options before it reads the first page.
-      const run = { options: { ...options }, range: rangeOf(options), beganMs, receiver, isFinal: false };
-      const markFinal = (): void => void (run.isFinal = true);
-      const { pin, machine } = found;
-      return { revision: pin.revision, branchId: machine.branchId, pages: pagesOf(service, found, run), markFinal };
+    run(service, options, timeoutMs, _owner, receiver) {
+      const list = new ShardList(service, options, receiver);
+      return whenReadable(service, options, timeoutMs, (machine) => list.begin(machine), { receiver });
     },
   }),
 
@@ -78,22 +71,28 @@ export const listOperations = {
     check: checkCountRequest,
     merge: mergedCount,
     async run(service, options, timeoutMs, _owner, receiver) {
-      const { machine, pin } = await pinned(service, options, timeoutMs);
-      const { reader } = service;
+      const { reader, held } = service;
+      let range = rangeOf(options);
+      let count = 0;
+      /** Returns whether another slice follows. */
+      const countSlice = (machine: StateMachine, revision: number): boolean => {
+        const slice =
+          options.shallow === true
+            ? machine.countShallow(range, options.prefix?.length ?? 0, revision)
+            : machine.count(range, revision, PAGE_ROWS_MAX);
+        count += slice.count;
+        if (slice.nextKey !== undefined) range = { start: slice.nextKey, end: range.end };
+        return slice.nextKey !== undefined;
+      };
+      const begin = (machine: StateMachine) => {
+        const revision = options.revision ?? machine.currentRevision;
+        return { machine, revision, pin: countSlice(machine, revision) ? held.hold(machine.pin(revision)) : undefined };
+      };
+      const { machine, revision, pin } = await whenReadable(service, options, timeoutMs, begin, { receiver });
+      if (pin === undefined) return { count, revision };
       try {
-        let range = rangeOf(options);
-        let count = 0;
-        for (let hasBegun = false; ; hasBegun = true) {
-          const slice = await reader.inTurn(machine, receiver, hasBegun, () =>
-            options.shallow === true
-              ? machine.countShallow(range, options.prefix?.length ?? 0, pin.revision)
-              : machine.count(range, pin.revision, PAGE_ROWS_MAX),
-          );
-          count += slice.count;
-          if (slice.nextKey === undefined) return { count, revision: pin.revision };
-          range = { start: slice.nextKey, end: range.end };
-          pin.advance();
-        }
+        while (await reader.inTurn(machine, receiver, true, () => countSlice(machine, revision))) pin.advance();
+        return { count, revision };
       } finally {
         pin.release();
       }
@@ -122,63 +121,104 @@ function checkCountRequest(request: CountRequest): void {
   checkListOptions(options);
 }
 
-async function* pagesOf(service: ShardKvService, { machine, pin }: Pinned, run: ListRun): AsyncGenerator<RowPage> {
-  const { reader, held } = service;
-  const { limit = 0, keysOnly = false, reverse = false, lifetimes, page: limits = fullPages } = run.options;
-  const isPart = limits.isWhole !== true;
-  let isComplete = false;
-  try {
-    let left = limit === 0 ? Number.POSITIVE_INFINITY : limit;
-    let { range } = run;
-    let bytesMax = limits.firstBytes ?? limits.bytes;
-    let mayCut = isPart || limits.firstBytes !== undefined;
-    for (let hasBegun = false; ; hasBegun = true) {
-      pin.advance();
-      bytesMax = Math.min(bytesMax, limits.bytes, PAGE_BYTES_MAX);
-      const rowsMax = Math.min(left, limits.rows, PAGE_ROWS_MAX);
-      const slice = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
-      const valueBytesMax: number = mayCut ? bytesMax : Number.POSITIVE_INFINITY;
-      const read = () => readPage(machine, range, slice, valueBytesMax, lifetimes === true ? service : undefined);
-      const { page, isCut }: ReturnType<typeof readPage> = await reader.inTurn(machine, run.receiver, hasBegun, read);
-      const { nextKey } = page;
-      mayCut = isPart && (!isCut || bytesMax < Math.min(limits.bytes, PAGE_BYTES_MAX));
-      bytesMax = isPart ? limits.bytes : 2 * bytesMax;
-      left -= page.count;
-      isComplete = nextKey === undefined && !isPart;
-      yield page;
-      isComplete = nextKey === undefined;
-      if (nextKey === undefined || left === 0) return;
-      range = reverse ? { start: range.start, end: keyAfter(nextKey) } : { start: nextKey, end: range.end };
+/** The list of one shard, between its pages. */
+class ShardList {
+  readonly #service: ShardKvService;
+  readonly #options: ListRequest;
+  readonly #limits: PageLimits;
+  readonly #receiver: Receiver | undefined;
+  /** What is left to read. */
+  #range: KeyRange;
+  #rowsLeft: number;
+  /** The limits of the next page. It ends before a value above `#valueBytesMax`. */
+  #bytesMax: number;
+  #valueBytesMax: number;
+  #isFinal = false;
+
+  constructor(service: ShardKvService, options: ListRequest, receiver: Receiver | undefined) {
+    const { limit = 0, page: limits = fullPages } = options;
+    this.#service = service;
+    // The caller may change its options before it reads the next page.
+    this.#options = { ...options };
+    this.#limits = limits;
+    this.#receiver = receiver;
+    this.#range = rangeOf(options);
+    this.#rowsLeft = limit || Number.POSITIVE_INFINITY;
+    this.#bytesMax = Math.min(limits.firstBytes ?? limits.bytes, limits.bytes, PAGE_BYTES_MAX);
+    const mayCut = limits.isWhole !== true || limits.firstBytes !== undefined;
+    this.#valueBytesMax = mayCut ? this.#bytesMax : Number.POSITIVE_INFINITY;
+  }
+
+  /** Reads the first page. */
+  begin(machine: StateMachine): PagedList {
+    const { held, clock } = this.#service;
+    const { revision: given } = this.#options;
+    const { branchId, currentRevision } = machine;
+    const revision = given ?? currentRevision;
+    const first = this.#readPage(machine, revision);
+    const isComplete = first.nextKey === undefined && this.#limits.isWhole === true;
+    // A larger page can find no memory. Its reader then drops it, and reads it again at this revision.
+    const isSmall = first.rows.length + first.count * ROW_BYTES <= SMALL_BODY_BYTES;
+    if (isSmall && (isComplete || (this.#rowsLeft === 0 && this.#limits.endsAtLimit === true))) {
+      if (!isComplete && given !== undefined) held.leave(revision, undefined);
+      return { revision, branchId, pages: onlyPage(first) };
     }
-  } finally {
-    // A list at a given revision holds nothing afterwards, but shows that the reader of that revision advances.
-    if (!isComplete && (!run.isFinal || run.beganMs === undefined)) held.leave(pin.revision, run.beganMs);
-    pin.release();
+    // A list at a given revision either continues a list whose revision is already held, or has no known start time.
+    const beganMs = given === undefined ? clock.nowMs() : undefined;
+    const pages = this.#pagesFrom(first, { machine, pin: held.hold(machine.pin(revision)) }, beganMs);
+    return { revision, branchId, pages, markFinal: () => void (this.#isFinal = true) };
+  }
+
+  async *#pagesFrom(first: RowPage, { machine, pin }: Pinned, beganMs: number | undefined): AsyncGenerator<RowPage> {
+    const { reader, held } = this.#service;
+    const read = (): RowPage => this.#readPage(machine, pin.revision);
+    let isComplete = false;
+    try {
+      for (let page = first; ; page = await reader.inTurn(machine, this.#receiver, true, read)) {
+        const isLast = page.nextKey === undefined;
+        isComplete = isLast && this.#limits.isWhole === true;
+        yield page;
+        isComplete = isLast;
+        if (isLast || this.#rowsLeft === 0) return;
+        pin.advance();
+      }
+    } finally {
+      // A list at a given revision holds nothing afterwards, but shows that the reader of that revision advances.
+      if (!isComplete && (!this.#isFinal || beganMs === undefined)) held.leave(pin.revision, beganMs);
+      pin.release();
+    }
+  }
+
+  #readPage(machine: StateMachine, revision: number): RowPage {
+    const { keysOnly = false, reverse = false, lifetimes } = this.#options;
+    const isPart = this.#limits.isWhole !== true;
+    const [bytesMax, valueBytesMax] = [this.#bytesMax, this.#valueBytesMax];
+    const rows = isPart ? Math.ceil(bytesMax / PART_BYTES_PER_ROW) : PAGE_ROWS_MAX;
+    const rowsMax = Math.min(this.#rowsLeft, this.#limits.rows, rows, PAGE_ROWS_MAX);
+    const packer = new RowPacker();
+    let bytes = 0;
+    let cutBytes = 0;
+    const { nextKey } = machine.scan(this.#range, { revision, keysOnly, reverse, rowsMax, bytesMax }, (row) => {
+      if (row.size > valueBytesMax && row.value.length > valueBytesMax) cutBytes = row.size;
+      if (cutBytes > 0) return false;
+      bytes += row.size;
+      packer.add(row, keysOnly, lifetimes === true ? lifetimeOf(row, this.#service) : undefined);
+      return true;
+    });
+    const fullBytes = Math.min(this.#limits.bytes, PAGE_BYTES_MAX);
+    // A part grows as if it had sent the value that it left out, because pages of one row would cost many round trips.
+    const sentBytes = cutBytes <= fullBytes ? Math.max(bytesMax, cutBytes) : bytesMax;
+    this.#bytesMax = Math.min(fullBytes, isPart ? PART_GROWTH * sentBytes : 2 * bytesMax);
+    this.#valueBytesMax = isPart && (cutBytes === 0 || bytesMax < fullBytes) ? fullBytes : Number.POSITIVE_INFINITY;
+    this.#rowsLeft -= packer.count;
+    const { start, end } = this.#range;
+    if (nextKey !== undefined) this.#range = reverse ? { start, end: keyAfter(nextKey) } : { start: nextKey, end };
+    return { rows: packer.finishAsOne(), count: packer.count, bytes, nextKey };
   }
 }
 
-/**
- * The page `isCut` if it ends before a value above `valueBytesMax`.
- * @param clocks only if the rows should have their lifetimes
- */
-function readPage(
-  machine: StateMachine,
-  range: KeyRange,
-  slice: RangeOptions,
-  valueBytesMax: number,
-  clocks: ShardKvService | undefined,
-): { readonly page: RowPage; readonly isCut: boolean } {
-  const packer = new RowPacker();
-  let bytes = 0;
-  let isCut = false;
-  const { nextKey } = machine.scan(range, slice, (row) => {
-    isCut = row.size > valueBytesMax && row.value.length > valueBytesMax;
-    if (isCut) return false;
-    bytes += row.size;
-    packer.add(row, slice.keysOnly === true, clocks && lifetimeOf(row, clocks));
-    return true;
-  });
-  return { page: { rows: packer.finishAsOne(), count: packer.count, bytes, nextKey }, isCut };
+async function* onlyPage(page: RowPage): AsyncGenerator<RowPage> {
+  yield page;
 }
 
 /** A time of day, because a remaining time would be wrong after the row has waited for a slow reader. */
@@ -188,28 +228,44 @@ function lifetimeOf({ lease, deadlineMs }: Row, { reader, clock }: ShardKvServic
   return encodeRow({ expiresAtMs: Math.max(1, Math.round(clock.wallMs() + deadlineMs - reader.time().keyMs)) });
 }
 
-/** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the ranges. */
-export async function pinned(
-  { reader, held, clock }: ShardKvService,
+/** The replica's state with the revision to read, pinned. */
+export function pinned(
+  service: ShardKvService,
   options: ListOptions,
   timeoutMs: number | undefined,
-  ranges = (): readonly KeyRange[] => [rangeOf(options)],
+  ranges: () => readonly KeyRange[],
 ): Promise<Pinned> {
+  const pinIn = (machine: StateMachine): Pinned => ({ machine, pin: service.held.hold(machine.pin(options.revision)) });
+  return whenReadable(service, options, timeoutMs, pinIn, { ranges });
+}
+
+/**
+ * Calls `read` once, when the options allow it and the keys to read have not expired.
+ * @param how with a `receiver`, the read is the first slice of a list or count, and takes its turn. With `ranges`, it
+ * only prepares to read these.
+ */
+async function whenReadable<Found extends { readonly revision: number } | Pinned>(
+  { reader, clock }: ShardKvService,
+  options: ListOptions,
+  timeoutMs: number | undefined,
+  read: (machine: StateMachine) => Found,
+  how: { readonly receiver: Receiver | undefined } | { readonly ranges: () => readonly KeyRange[] },
+): Promise<Found> {
   if (options.cursor !== undefined) throw cursorNotNeeded();
-  const pinIn = (machine: StateMachine): Pinned => ({
-    machine,
-    pin: held.hold(reader.now(() => machine.pin(options.revision))),
-  });
-  const pinUnlessExpired = (machine: StateMachine) => expiredBy(reader, machine, options, ranges) ?? pinIn(machine);
-  const drop = (found: Pinned | ShardTimes): void => {
-    if ('pin' in found) found.pin.release();
-  };
   const sinceMs = clock.nowMs();
-  const found = await reader.read(options, timeoutMs, pinUnlessExpired, drop);
-  if ('pin' in found) return found;
+  const attempt = <Result>(leftMs: number | undefined, step: (machine: StateMachine) => Result): Promise<Result> => {
+    const finish = (machine: StateMachine) =>
+      'ranges' in how
+        ? reader.now(() => step(machine))
+        : reader.inTurn(machine, how.receiver, false, () => step(machine));
+    return reader.run(options, leftMs, { sinceMs: clock.nowMs(), look: (machine) => machine, finish });
+  };
+  const ranges = 'ranges' in how ? how.ranges : () => [rangeOf(options)];
+  const found = await attempt(timeoutMs, (machine) => expiredBy(reader, machine, options, ranges) ?? read(machine));
+  if (!('keyMs' in found)) return found;
   const areDeleted = (machine: StateMachine, { shardMs, keyMs }: ShardTimes): boolean =>
     !machine.hasDue({ shardMs: Math.min(found.shardMs, shardMs), keyMs: Math.min(found.keyMs, keyMs) });
-  return reader.read(options, await reader.untilExpired(areDeleted, options, timeoutMs, sinceMs), pinIn, drop);
+  return attempt(await reader.untilExpired(areDeleted, options, timeoutMs, sinceMs), read);
 }
 
 /** The present time, if the read would return expired keys and must not; otherwise undefined. */
@@ -225,7 +281,7 @@ function expiredBy(
   if (machine.isApplying) return now;
   const all = ranges();
   if (!machine.mayHaveDue(all, now)) return undefined;
-  const { keys, leases } = reader.now(() => machine.due(now, PAGE_ROWS_MAX, PAGE_BYTES_MAX));
+  const { keys, leases } = machine.due(now, PAGE_ROWS_MAX, PAGE_BYTES_MAX);
   const isPart = keys.length === PAGE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= PAGE_BYTES_MAX;
   // Such a read waits only after a start, when any number of keys may have expired.
   if (isPart && !isLinearizable(options)) return now;
