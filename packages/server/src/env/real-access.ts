@@ -11,8 +11,6 @@ const permissions = [
   ['enter', constants.X_OK],
 ] as const;
 
-const words = new Intl.ListFormat('en');
-
 /**
  * Fails with a {@link DiskError} that names the missing permissions and the file's owner, unless this process can read
  * and change `path`. Returns the names in a folder.
@@ -34,7 +32,8 @@ export async function access(path: string): Promise<readonly string[]> {
   }
   if (missing.length === 0) return isFolder ? fs.readdir(path) : [];
   const detail = code === 'EROFS' ? undefined : remedyOf(stat);
-  throw new DiskError(words.format(missing), path, code, undefined, detail);
+  // The format is made only now, because it loads 3 MB of locale data.
+  throw new DiskError(new Intl.ListFormat('en').format(missing), path, code, undefined, detail);
 }
 
 function remedyOf({ uid, mode }: { readonly uid: number; readonly mode: number }): string {

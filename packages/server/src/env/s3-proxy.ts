@@ -3,15 +3,16 @@
  * request. This file adds what its agents lack: they cannot end a tunnel that is being opened, and do not say whether
  * they have used a proxy.
  */
-import http, { type ClientRequest } from 'node:http';
+import type { AgentOptions, ClientRequest } from 'node:http';
 import https, { type RequestOptions } from 'node:https';
 import type { Duplex } from 'node:stream';
+import { nodeHttp } from './node-http.js';
 
 /** The variables that name the proxies. Undefined without `NODE_USE_ENV_PROXY=1` or `--use-env-proxy`. */
 export function proxyVariables(protocol = 'https:'): NodeJS.ProcessEnv | undefined {
   // A program can replace the global agent with any object.
-  const agent: object = (protocol === 'https:' ? https : http).globalAgent;
-  return (agent as { readonly options?: http.AgentOptions }).options?.proxyEnv;
+  const agent: object = (protocol === 'https:' ? https : nodeHttp).globalAgent;
+  return (agent as { readonly options?: AgentOptions }).options?.proxyEnv;
 }
 
 export interface OpenedRequest {
@@ -25,7 +26,7 @@ export interface OpenedRequest {
 /** Starts a request on a connection of its own. */
 export function openRequest(url: string, options: RequestOptions): OpenedRequest {
   const { protocol } = new URL(url);
-  const { Agent, request } = protocol === 'https:' ? https : http;
+  const { Agent, request } = protocol === 'https:' ? https : nodeHttp;
   const proxyEnv = proxyVariables(protocol);
   const agent = new Agent({ proxyEnv });
   const connect = agent.createConnection.bind(agent);

@@ -1,9 +1,9 @@
 /** Responses to input that never became a request: unparseable bytes, headers that are too large, or a timeout. */
 import { Buffer } from 'node:buffer';
 import type { Duplex } from 'node:stream';
-import { ServerResponse, STATUS_CODES } from 'node:http';
 import { errorBody, errorTable, KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
+import { nodeHttp } from '../../env/node-http.js';
 import type { HttpResponse } from './exchange.js';
 import { invalidWith } from './invalid.js';
 import { HEADER_BYTES_MAX, LINGER_MS } from './limits.js';
@@ -21,7 +21,7 @@ export function answerBadRequest(cause: NodeJS.ErrnoException, socket: Duplex, c
   const { http } = errorTable[error.code];
   const body = `${JSON.stringify(errorBody(error))}\n`;
   socket.end(
-    `HTTP/1.1 ${http} ${STATUS_CODES[http] ?? ''}\r\nContent-Type: application/json\r\n` +
+    `HTTP/1.1 ${http} ${nodeHttp.STATUS_CODES[http] ?? ''}\r\nContent-Type: application/json\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
   // Keeps reading for a moment: if the socket closed with unread input, the client could lose the response.
@@ -63,5 +63,5 @@ function describe(code: string | undefined): KvorumError {
  */
 function hasAnswerUnderWay(socket: Duplex): boolean {
   const response: unknown = Reflect.get(socket, '_httpMessage');
-  return response instanceof ServerResponse && (response.headersSent || response.req.complete);
+  return response instanceof nodeHttp.ServerResponse && (response.headersSent || response.req.complete);
 }

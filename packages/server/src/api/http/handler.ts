@@ -1,7 +1,7 @@
 /** The steps that every HTTP request passes before the handler of its route, for all versions of HTTP. */
-import { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { historyIdHeader } from '@kvorum/protocol';
+import { nodeHttp } from '../../env/node-http.js';
 import type { Caller, Credentials } from '../../rights/caller.js';
 import { isDefaultKeyspace } from '../../service/execute.js';
 import { isGated } from '../../service/gate/ticket.js';
@@ -37,7 +37,7 @@ export function createRequestHandler(deps: RouteDeps, options: CompleteHttpOptio
   };
   return (request, response, isContinueExpected) => {
     // Created when its turn comes, because Node does not report a closed connection on a waiting response.
-    if (request instanceof IncomingMessage)
+    if (request instanceof nodeHttp.IncomingMessage)
       turns.take(request.socket, response, () => run(request, response, isContinueExpected));
     // HTTP/2 streams do not wait for each other.
     else run(request, response, isContinueExpected);

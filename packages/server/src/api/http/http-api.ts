@@ -2,10 +2,11 @@
  * The HTTP server: limits connections, and closes without losing a running request. The client port passes it
  * connections.
  */
-import { createServer, type Server } from 'node:http';
+import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Shares } from '@kvorum/core/kv/shares.js';
 import type { OnRequest } from '@kvorum/grpc';
+import { nodeHttp } from '../../env/node-http.js';
 import { waitUntil } from '../../env/wait-until.js';
 import { noChecks } from '../../service/authorizer.js';
 import { peerOf } from '../client-connection.js';
@@ -104,7 +105,7 @@ export class HttpApi {
 
   #createServer(): Server {
     const options = this.#options;
-    const server = createServer({
+    const server = nodeHttp.createServer({
       maxHeaderSize: HEADER_BYTES_MAX,
       headersTimeout: options.headersTimeoutMs,
       requestTimeout: options.receiveTimeoutMs,
