@@ -8,7 +8,7 @@ import { GroupRepair } from './groups/group-repair.js';
 import { Taker } from './taking/taker.js';
 import { TxnAdder } from './adding/txn-adder.js';
 
-/** For all views of the same keys. */
+/** The parts that all views of the same keys share. */
 interface Shared {
   readonly adder: Adder;
   readonly txnAdder: TxnAdder;
@@ -16,18 +16,18 @@ interface Shared {
 }
 
 export interface Parts extends Shared {
-  /** For one view and one timeout. */
+  /** Each view has a taker for each timeout. */
   readonly taker: Taker;
 }
 
 /** For how many queues a client remembers its parts. */
 const REMEMBERED_MAX = 256;
 
-/** For each owner, with the most recently used queue last. Forgetting one only costs speed. */
+/** The values of each owner, with the most recently used queue last. Forgetting a queue only costs speed. */
 type Remembered<Value> = WeakMap<object, Map<string, Value>>;
 const partsOfKvs: Remembered<Parts> = new WeakMap();
 const sharedOfClients: Remembered<Shared> = new WeakMap();
-/** An adder has the order of open calls, so it is used again for as long as a call or a `Queue` has it. */
+/** An adder knows the order of the open calls, so it is used again for as long as a call or a `Queue` refers to it. */
 const addersOfClients: Remembered<WeakRef<Adder>> = new WeakMap();
 const collected = new FinalizationRegistry<() => void>((forget) => forget());
 
@@ -53,7 +53,7 @@ function adderOf(deps: RecipeDeps, name: string, key: string): Adder {
   return adder;
 }
 
-/** Its own function, so that the result keeps no client alive. */
+/** The callback is made in a function of its own, so that its closure keeps no client alive. */
 function forgetting(adders: Map<string, WeakRef<Adder>>, key: string): () => void {
   return () => void (adders.get(key)?.deref() ?? adders.delete(key));
 }

@@ -80,15 +80,19 @@ export type { QueueOptions, TakeOptions, WorkOptions };
 /** The options of a queue's `remove`. */
 export interface RemoveOptions extends CallOptions {
   /**
-   * Also cancels a job that a worker holds. It never runs again, and its id is free at once. Its `job.signal` aborts within
-   * 5 s, or a third of the queue's `timeout` if that is shorter. Its group goes on when the handler has ended.
+   * Also cancels a job that a worker holds. The job never runs again, and its id is free at once. Its `job.signal`
+   * aborts within 5 s, or a third of the queue's `timeout` if that is shorter. Its group goes on when the handler has
+   * ended.
    */
   readonly force?: boolean | undefined;
 }
 
 const removeNames: ReadonlySet<string> = new Set(['force', 'signal', 'timeoutMs']);
 
-/** Jobs with JSON values of the type `T`, and results of the type `Result`. Neither is checked at runtime. Each job runs at least once. */
+/**
+ * Jobs with JSON values of the type `T`, and results of the type `Result`. Neither type is checked at runtime. Each job
+ * runs at least once.
+ */
 export class Queue<T = unknown, Result = unknown> {
   readonly #deps: RecipeDeps;
   readonly #parse = <Value>(json: string): Value => jsonOrText(json, this.#deps.strictJson) as Value;
@@ -117,9 +121,9 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /**
-   * Adds a job. Its value is stored as JSON. Resolves with the job's id. Calls that are not awaited keep their order, except
-   * that those with `timeoutMs` and those without can overtake each other, as can those with a `group` and those without.
-   * They have no order with `addTo`.
+   * Adds a job, and resolves with its id. The value is stored as JSON. Calls that are not awaited keep their order,
+   * with two exceptions: calls with and without `timeoutMs` can overtake each other, and so can calls with and without
+   * a `group`. Calls of `add` have no order with calls of `addTo`.
    */
   add(value: T, options?: AddOneOptions): Promise<string>;
   async add(value: T, options: AddOneOptions = {}, third?: unknown): Promise<string> {
@@ -135,8 +139,8 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /**
-   * Adds jobs in the order given, and resolves with their ids. If a value is invalid, none is added. Not atomic: after
-   * another error, the first jobs may have been added.
+   * Adds jobs in the order given, and resolves with their ids. If a value is invalid, no job is added. The call is not
+   * atomic: after another error, the first jobs may have been added.
    */
   async addMany(values: readonly T[], options: AddManyOptions<T> = {}): Promise<string[]> {
     checkOptions(options, addNames);
@@ -152,9 +156,9 @@ export class Queue<T = unknown, Result = unknown> {
   /**
    * Adds a job if the current branch of a transaction commits, and resolves with its id. The transaction's `results`
    * have no entry for it. The queue needs the keyspace of the transaction and, if that is sharded, its tag. Await this
-   * call, or `commit()` rejects. The job gets its place now, or in a group at the commit, and its `delay` begins at the commit.
-   * With an `id` or a `group`, the commit may be sent again, so await it before the next call on its keys. One branch cannot add an
-   * id twice, nor a further job to a group whose first one has an `id`.
+   * call, or `commit()` rejects. The job gets its place now, or in a group at the commit, and its `delay` begins at the
+   * commit. With an `id` or a `group`, the commit may be sent again, so await it before the next call on its keys. One
+   * branch cannot add an id twice, nor a further job to a group whose first job has an `id`.
    * @example
    * const txn = kv.txn().json.set('orders/7', order);
    * await emails.addTo(txn, { to: order.email });
@@ -171,11 +175,11 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Creates or replaces a repeating job. While `work` runs anywhere, each tick adds one job, with the id `NAME@TIME`,
-   * unless `overlap` skips it. Missed ticks become one job. The same schedule keeps its next tick, so call this at every
-   * start.
+   * unless `overlap` skips it. Missed ticks become one job. The same schedule keeps its next tick, so call this at
+   * every start.
    *
    * A node's clock decides when a tick is due. If a wrong clock has moved the next tick beyond the second one from now,
-   * workers and this call pull it back, with the process warning `KVORUM_TICK_PULLED_BACK`.
+   * workers and this call pull the tick back, with the process warning `KVORUM_TICK_PULLED_BACK`.
    *
    * With `overlap: 'skip'`, give `work` a `timeLimit`, or one job that hangs stops the schedule.
    * @example
@@ -193,7 +197,7 @@ export class Queue<T = unknown, Result = unknown> {
     return this.#call(options, listRepeating<T>);
   }
 
-  /** Ends a repeating job. The jobs that it has added stay. False if there is none with this name. */
+  /** Ends a repeating job. The jobs that it has added stay. False if no repeating job has this name. */
   async removeRepeating(name: string, options: CallOptions = {}): Promise<boolean> {
     checkRepeatName(name);
     const { deleted } = await this.#write(options, ({ deps, prefix, deadline }) =>
@@ -233,7 +237,8 @@ export class Queue<T = unknown, Result = unknown> {
    * there is neither a job nor a result. Adding an id again deletes its earlier result, except in a transaction that is
    * at its limits.
    *
-   * Each waiting call takes one watch. Thousands can wait, but tens of thousands that begin together overload the process.
+   * Each waiting call takes one watch. Thousands can wait, but tens of thousands that begin together overload the
+   * process.
    * @example
    * const url = await uploads.result(await uploads.add({ file: 'cat.png' }), { timeoutMs: '1m' });
    */
@@ -251,8 +256,8 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /**
-   * Yields the latest progress of a job whenever it changes. Ends when the job is done, dead or gone. Values can be skipped,
-   * including the last. `return()` ends it at once, also while `next()` waits.
+   * Yields the latest progress of a job whenever it changes. Ends when the job is done, dead or gone. Values can be
+   * skipped, including the last. `return()` ends it at once, also while `next()` waits.
    * @example
    * for await (const percent of uploads.progress<number>(id)) console.log(`${percent} %`);
    */
@@ -287,14 +292,14 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /**
-   * The age of the oldest waiting job of any priority, from when it first became due. 0 if none is waiting. It reads a key
-   * for each group that has jobs.
+   * The age of the oldest waiting job of any priority, from when it first became due. 0 if no job is waiting. The call
+   * reads a key for each group that has jobs.
    */
   oldestWaitingMs(options: CallOptions = {}): Promise<number> {
     return this.#call(options, oldestWaitingMs);
   }
 
-  /** Reads a job or dead letter without taking it. Undefined if there is none with this id, as after it is done. */
+  /** Reads a job or dead letter without taking it. Undefined if no job has this id, as after the job is done. */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<T> | undefined> {
     return this.#callWithId(id, 'read', options, (call) => getJob<T>(call, id, this.#parse));
   }
@@ -307,14 +312,14 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /**
-   * Deletes a waiting or delayed job, or a dead letter, and the second job that `replace` has added for it. False if there
-   * is none, or a worker holds one of them. The other is then deleted all the same.
+   * Deletes a waiting or delayed job, or a dead letter, and the second job that `replace` has added for it. False if no
+   * job has this id, or if a worker holds one of the two jobs. The other job is then deleted all the same.
    */
   async remove(id: string, options: RemoveOptions = {}): Promise<boolean> {
     return (await this.tryRemove(id, options)) === 'removed';
   }
 
-  /** `remove` for the command, which says why it has failed. @internal */
+  /** Like `remove`, but tells the command why a job was not removed. @internal */
   async tryRemove(id: string, options: RemoveOptions = {}): Promise<Removal> {
     checkOptions(options, removeNames);
     const { force, ...rest } = options;
@@ -322,8 +327,8 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   /**
-   * Deletes all jobs in a state, and resolves with their number. Jobs that a worker holds or that are added meanwhile stay,
-   * and so do schedules. Not atomic. It also works on a full node.
+   * Deletes all jobs in a state, and resolves with their number. Jobs that a worker holds or that are added meanwhile
+   * stay, and so do schedules. The call is not atomic. It also works on a full node.
    */
   async clear(state: ClearState, options: JobGroupOptions = {}): Promise<number> {
     checkClearState(state);
@@ -346,13 +351,13 @@ export class Queue<T = unknown, Result = unknown> {
     return this.#deps.closer.write(() => this.#callWithId(id, 'write', options, (call) => retryLetter(call, id)));
   }
 
-  /** Retries all dead letters that exist now, and resolves with their number. Not atomic. */
+  /** Retries all dead letters that exist now, and resolves with their number. The call is not atomic. */
   retryAll(options: CallOptions = {}): Promise<number> {
     return this.#write(options, (call) => retryAllLetters(call, ({ id }) => retryLetter(call, id)));
   }
 
   /**
-   * Deletes all dead letters that exist now, or the older ones, and resolves with their number. Not atomic.
+   * Deletes all dead letters that exist now, or the older ones, and resolves with their number. The call is not atomic.
    * @example
    * await emails.deleteDeadLetters({ olderThan: '7d' });
    */

@@ -1,4 +1,4 @@
-/** The state of one call of `add` or `addMany`, whose jobs `adder.ts` batches with others: which are stored so far. */
+/** The state of one call of `add` or `addMany`, whose jobs `adder.ts` batches with those of other calls. */
 import type { Closer } from '../../../base/closer.js';
 import { ClientError, partlyDone } from '../../../base/errors.js';
 import type { RecipeDeps } from '../../recipe.js';
@@ -6,13 +6,13 @@ import type { Deadline } from '../helpers/deadline.js';
 import type { JobSettings, NewJob } from './new-job.js';
 import { WaitingCall } from '../helpers/waiting-call.js';
 
-/** Its result is the ids. */
+/** The call's result is the ids of its jobs. */
 export class AddCall extends WaitingCall<string[]> {
   readonly jobs: readonly NewJob[];
   readonly settings: JobSettings;
-  /** Resolves when its batch has ended. Undefined until that begins. */
+  /** Resolves when the call's batch has ended. Undefined until the batch begins. */
   batch: Promise<void> | undefined;
-  /** Of the jobs that are stored so far. */
+  /** The ids of the jobs that are stored so far. */
   readonly #ids: string[] = [];
   readonly #duplicates: string[] = [];
 
@@ -26,7 +26,7 @@ export class AddCall extends WaitingCall<string[]> {
     return this.#ids.length > 0;
   }
 
-  /** Its jobs that are not stored yet. */
+  /** The call's jobs that are not stored yet. */
   get rest(): readonly NewJob[] {
     return this.jobs.slice(this.#ids.length);
   }
@@ -36,7 +36,7 @@ export class AddCall extends WaitingCall<string[]> {
     return this.result.catch(() => this.batch);
   }
 
-  /** Reports the next of its jobs. */
+  /** Records that the call's next job is stored, or is a duplicate. The last job resolves the call. */
   stored(id: string, isDuplicate: boolean): void {
     if (isDuplicate) this.#duplicates.push(id);
     if (this.#ids.push(id) < this.jobs.length || this.isOver) return;

@@ -11,11 +11,11 @@
  * Each priority has its own range of times.
  *
  * Usually that read is skipped (optimistic concurrency control): the producer uses its own time and the revision of its
- * last write, and the transaction checks that no `order` key has this position or a later one. If one has, the producer
- * reads after all. After a read, producers never make each other retry, unless they add the same id.
+ * last write, and the transaction checks that no `order` key has this position or a later one. If such a key exists,
+ * the producer reads after all. After a read, producers never make each other retry, unless they add the same id.
  *
- * Calls share batches in four lanes, which can overtake each other: with and without a group (`groups.ts`), and with and
- * without `timeoutMs`. `id-order.ts` keeps the order of calls with one id.
+ * Calls share batches in four lanes, which can overtake each other: with and without a group (`groups.ts`), and with
+ * and without `timeoutMs`. `id-order.ts` keeps the order of calls with one id.
  *
  * Two special cases:
  *
@@ -23,8 +23,6 @@
  *   millisecond is written before it, and stays until it expires. See "The largest jobs" in `README.md`.
  * - A job with an id deletes that id's old result. A large batch first tries one comparison that the queue has no
  *   results, which saves those deletions. A job that fills a request leaves the result until it ends.
- *
- * Longer than 400 lines because guessing, reading, splitting and falling back on a full node are steps of one batch.
  */
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -51,18 +49,18 @@ interface PlacedJob extends NewJob, NamedJob {
   readonly call: AddCall;
   /** The `order` key of a job with a short name. */
   readonly separateOrder?: string | undefined;
-  /** The job before it has another group, so it may be the first of its own. */
+  /** The previous job has another group, so this job may become the head of its group. */
   readonly isNewGroup?: boolean;
 }
 
-/** Its calls are written in their order. */
+/** A line of calls that are written in the order in which they were made. */
 interface Lane {
   readonly calls: Batcher<AddCall>;
-  /** Those that wait for earlier calls with their ids, or behind such a call. */
+  /** The calls that wait for earlier calls with their ids, and the calls behind them. */
   readonly held: Line;
 }
 
-/** Such a job fits into a request with any keys, so they need not be measured. */
+/** A job of up to this size fits into a request with any keys, so its keys need not be measured. */
 const SMALL_JOB_BYTES = requestBytesMax - 10 * keyBytesMax;
 /** A wrong guess costs a write. So producers that get in each other's way write at most 1 % more often. */
 const READS_AFTER_WRONG_GUESS = 100;
@@ -83,7 +81,7 @@ export class Adder {
     this.#name = name;
   }
 
-  /** Resolves with the ids. Jobs keep the order of the calls in a lane, even if those don't wait for each other. */
+  /** Resolves with the ids. Jobs keep the order of the calls in a lane, even if the calls are not awaited. */
   add(jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline, closer?: Closer): Promise<string[]> {
     if (jobs.length === 0) return Promise.resolve([]);
     if (settings.group !== undefined) jobs.forEach(checkGroupJob);
@@ -134,8 +132,9 @@ export class Adder {
   }
 
   /**
-   * There may be room for some calls of a batch that has found none. So that the others are refused quickly, a call is only
-   * tried if it is smaller than those refused before it, or may free room by replacing a job. Duplicates need no room.
+   * Adds the calls of a batch that has found no room one by one, because some of them may fit. So that the rest are
+   * refused quickly, a call is only tried if it is smaller than the calls refused before it, or may free room by
+   * replacing a job. Duplicates need no room.
    */
   async #addEach(priority: number, calls: readonly AddCall[], noRoom: unknown): Promise<void> {
     let refusedBytes = Number.POSITIVE_INFINITY;
@@ -155,7 +154,7 @@ export class Adder {
     }
   }
 
-  /** Those of their ids that a stored job has. If these cannot be read, the calls fail. */
+  /** The ids of these calls that a stored job already has. If the ids cannot be read, the calls fail. */
   async #usedIds(calls: readonly AddCall[]): Promise<Set<string | undefined>> {
     try {
       const jobs = calls.flatMap((call) => call.rest.map(({ id }) => ({ id, replaces: false })));
@@ -180,7 +179,7 @@ export class Adder {
     for (const part of parts) while (!(await this.#write(prefix, part, deadline)));
   }
 
-  /** False if nothing was added. */
+  /** Adds the jobs without reading the end of the queue first. False if nothing was added. */
   async #addByGuess(priority: number, calls: readonly AddCall[], deadline: Deadline): Promise<boolean> {
     const [deps, last] = [this.#deps, this.#lastWrite];
     // A revision of another history may be too high, so that later jobs would come first. An id of 0 is not known yet.
@@ -202,7 +201,8 @@ export class Adder {
       if (await this.#write(prefix, chunk, deadline, txn)) return true;
       this.#readsLeft = READS_AFTER_WRONG_GUESS;
     } catch (error) {
-      // A read would have gone on in a new history. So do the jobs, unless a backup has brought them there.
+      // After a change of history, a read would have continued in the new history. So the jobs are added there, too,
+      // unless a backup has already brought them there.
       if (last.history === deps.history() || (await this.#mayExist(chunk, deadline))) throw error;
       for (const call of calls) call.isWriting = false;
     }
@@ -232,7 +232,8 @@ export class Adder {
     { delayMs, own, replaces }: JobSettings,
     { name, job, mark, order, pointer, options, oversized }: JobKeys,
   ): number {
-    // No key of the old job is longer. Three more are for its comparison, its result, and the end of a range.
+    // No key of the old job is longer than `oversized`. Three further keys are for the old job's comparison, its
+    // result, and the end of a range.
     const old = Array.from({ length: replaces ? REPLACE_OPERATIONS + 3 : 0 }, () => oversized);
     const keys = [job, delayMs === undefined ? order : mark, pointer, pointer, own && options, ...old].flatMap(
       (key) => key ?? [],
@@ -241,7 +242,7 @@ export class Adder {
     return requestBytesMax - keyBytes - (own?.length ?? 0) - (pointer === undefined ? 0 : toBytes('id', name).length);
   }
 
-  /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */
+  /** A delayed job is placed at the time when it is due, so that workers don't have to skip it until then. */
   *#placed(calls: readonly AddCall[], end: End): Generator<PlacedJob> {
     const { prefix, revision, chance } = end;
     let { timeMs } = end;
@@ -261,7 +262,8 @@ export class Adder {
           continue;
         }
         timeMs += 1;
-        // Its own number: the name has no index, and the jobs behind it must not delete its `order` key.
+        // The job gets its own random number, because a short name has no index, and the jobs behind it must not delete
+        // its `order` key.
         const own = { ...position, chance: this.#deps.random.next() };
         const separateOrder = keysOf(prefix, nameAt({ ...own, timeMs }, undefined)).order;
         yield { ...job, keys: keysOf(prefix, shortNameAt(own)), call, separateOrder, replaces: false };
@@ -320,7 +322,10 @@ export class Adder {
   }
 }
 
-/** Reads the ids, after their dead letters have got other ones. If that fails for a letter, only its calls fail. */
+/**
+ * Reads the ids, after renaming the dead letters that have them. If a letter cannot be renamed, only the calls with its
+ * id fail.
+ */
 async function readFreeIds(call: QueueCall, jobs: readonly PlacedJob[]): Promise<Map<string, IdState>> {
   for (;;) {
     const open = jobs.filter((job) => !job.call.isOver);
@@ -340,8 +345,8 @@ function isFull(error: unknown): boolean {
 }
 
 /**
- * Priorities are written side by side, and groups one after the other. So that its calls keep their order, an id has only
- * one priority or group in each part.
+ * Splits a batch into parts that are written in turn. Within a part, priorities are written side by side, and groups
+ * one after the other. So an id has only one priority or group in each part, which keeps the order of its calls.
  */
 function partsInOrder(calls: readonly AddCall[]): (readonly AddCall[])[] {
   const kindOf = ({ settings }: AddCall): string | number => settings.group ?? settings.priority;
@@ -360,7 +365,9 @@ function partsInOrder(calls: readonly AddCall[]): (readonly AddCall[])[] {
   return parts;
 }
 
-/** A delayed job has no `order` key to compare, an id or a group needs a read anyway, and a large job leaves no room. */
+/**
+ * A delayed job has no `order` key to compare, an id or a group needs a read anyway, and a large job leaves no room.
+ */
 function canGuess({ jobs, settings }: AddCall): boolean {
   return (
     (settings.delayMs ?? settings.group) === undefined &&

@@ -9,18 +9,18 @@
  * | key | value | meaning |
  * |---|---|---|
  * | `ids/%Ca` | `["a","G"]` | the chain: its members, with the newest last |
- * | `ids/%La` | `{"chain":"a","replaced":"NAME"}` | the *link* of `a`: the job with this name is outdated. A later job with the id is not |
+ * | `ids/%La` | `{"chain":"a","replaced":"NAME"}` | the *link* of `a`: only the job with this name is outdated |
  * | `ids/%LG` | `{"chain":"a"}` | the link of G |
  *
- * The *successor* of an outdated job is the next member that exists or is done. If there is one, the outdated job is
- * deleted (*dropped*) when its attempt ends in any way but success (`endings.ts`), or when it is taken again after a
+ * The *successor* of an outdated job is the next member that exists or is done. If a successor exists, the outdated job
+ * is deleted (*dropped*) when its attempt ends in any way but success (`endings.ts`), or when it is taken again after a
  * crash. That empties `replaced`, and the id then stands for the successor. Without room for this write, the job is
  * just gone ("Full nodes" in `README.md`).
  *
- * A member that is done must be told from one that was removed. So a worker deletes the link of a job that is done,
- * which needs no room, and any other deletion leaves the link. Stored data of early versions can also have the link of
- * a job that was done. A job that has vanished without a result is therefore no successor: in doubt, the outdated job
- * runs.
+ * A member that is done must be told from a member that was removed. So a worker deletes the link of a job that is
+ * done, which needs no room, and any other deletion leaves the link. Stored data of early versions can also have the
+ * link of a job that was done. A job that has vanished without a result is therefore no successor: in doubt, the
+ * outdated job runs.
  *
  * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both use compare-and-swap on its key.
  */
@@ -32,9 +32,9 @@ import type { QueueStore } from '../reading/queue-store.js';
 import { findJob, isHeld, type Removal, removeOneJob, type StoredJob, type Which } from '../managing/stored-jobs.js';
 import { jsonOrText } from '../formats/stored-values.js';
 
-/** As read at one revision. */
+/** A chain as it was read at one revision. */
 export interface Chain {
-  /** The id with which it began. */
+  /** The id with which the chain began. */
   readonly id: string;
   readonly modRevision: number;
   readonly members: readonly Member[];
@@ -44,16 +44,18 @@ export interface Member {
   readonly id: string;
   readonly link?: Link | undefined;
   readonly pointer?: KeyValue | undefined;
-  /** Its job or dead letter. */
+  /** The member's job or dead letter. */
   readonly job?: StoredJob | undefined;
   readonly isDone: boolean;
-  /** It is done, and a new job has its id. That has deleted its result, and will store the next. */
+  /**
+   * The member is done, and a new job has its id. The new job has deleted the member's result, and will store its own.
+   */
   readonly isReused?: boolean;
 }
 
 interface Link {
   readonly chain: string;
-  /** Empty once the id stands for its successor. */
+  /** The name of the outdated job. Empty once the id stands for its successor. */
   readonly replaced: string | undefined;
   readonly modRevision: number;
 }
@@ -61,20 +63,20 @@ interface Link {
 /** What becomes of a held job if its attempt does not end as done. */
 export interface Fate {
   readonly dropsJob: boolean;
-  /** The value of its link after that. */
+  /** The value that the job's link gets when the job is dropped. */
   readonly link?: string | undefined;
-  /** It holds as long as these keys have these revisions. */
+  /** The fate holds as long as these keys have these revisions. */
   readonly compares: readonly (readonly [key: string, target: 'modRevision' | 'createRevision', revision: number])[];
 }
 
-/** So that one transaction can delete all links. If more jobs of one id run at once, the oldest are forgotten. */
+/** One transaction must be able to delete all links. If more jobs of one id run at once, the oldest are forgotten. */
 export const MEMBERS_MAX = 100;
-/** Besides the first id, so many of the latest dropped jobs get a copy of a result. Callers that wait need none. */
+/** The first id and this many of the latest dropped jobs get a copy of a result. Callers that wait need no copy. */
 export const COPIES_MAX = 4;
 /** After this many lost races, the next ending or sweep tidies the chain. */
 const TIDY_TRIES = 3;
 
-/** The chain that has this id as a member, or else the one that began with it. */
+/** The chain that has this id as a member, or else the chain that began with this id. */
 export async function findChain(
   call: QueueCall<QueueStore>,
   id: string,
@@ -90,7 +92,7 @@ export async function findChain(
   return own && chainIn(call, id, own, revision);
 }
 
-/** The id of the job that stands for this one, if that was dropped. */
+/** The id of a dropped job's successor. Undefined if the job with this id was not dropped. */
 export async function successorOfDropped(
   call: QueueCall<QueueStore>,
   id: string,
@@ -100,7 +102,7 @@ export async function successorOfDropped(
   return current?.id === id ? undefined : current?.id;
 }
 
-/** The member that an id stands for: its own, or the successor if that was dropped. */
+/** The member that an id stands for: the id's own member, or its successor if that member was dropped. */
 export function currentIn(chain: Chain | undefined, id: string): Member | undefined {
   const member = chain?.members.find((each) => each.id === id);
   return chain && member && isDropped(member) ? successorOf(chain, member) : member;
@@ -116,7 +118,7 @@ export async function findCurrentJob(
   return successor === undefined ? own : findJob(call, successor, revision);
 }
 
-/** Of a job that is in no chain, as nearly all are. */
+/** The fate of a job that is in no chain, as nearly all jobs are. */
 export function usualFate({ link }: JobKeys): Fate {
   return { dropsJob: false, compares: [[link, 'modRevision', 0]] };
 }
@@ -132,12 +134,13 @@ export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Prom
     return { dropsJob: false, compares: [[chainKey(call.prefix, chain.id), 'modRevision', chain.modRevision]] };
   const dropped = { dropsJob: true, link: JSON.stringify({ chain: chain.id, replaced: '' }) };
   if (successor.isDone) return { ...dropped, compares: [sameLink] };
-  // Not its modRevision: a producer that keeps replacing the successor would never let this job end.
+  // The successor's modRevision is not compared, or a producer that keeps replacing the successor would never let this
+  // job end.
   const created = successor.pointer?.createRevision ?? 0;
   return { ...dropped, compares: [sameLink, [pointerOf(call.prefix, successor.id), 'createRevision', created]] };
 }
 
-/** Deletes the job with this id and those that replace it. */
+/** Deletes the job with this id and the jobs that replace it. */
 export async function removeJob(call: QueueCall, id: string, which: Which): Promise<Removal> {
   const removals = new Set([await removeOneJob(call, id, which)]);
   const chain = await findChain(call, id);
@@ -146,7 +149,7 @@ export async function removeJob(call: QueueCall, id: string, which: Which): Prom
     for (const member of which.position === undefined ? chain.members.slice(from) : []) {
       if (member.job !== undefined && member.id !== id) removals.add(await removeOneJob(call, member.id, which));
     }
-    // The jobs are gone. A sweep finds what is left.
+    // The jobs are gone, so a failure does no harm: a later sweep deletes the rest of the chain.
     await tidyChain(call, chain.id).catch(() => undefined);
   }
   if (removals.has('held')) return removals.has('removed') ? 'partly' : 'held';
@@ -161,7 +164,7 @@ export interface EndedMember {
   readonly onTidied: () => void;
 }
 
-/** Tidies each of their chains once. Never rejects: after a failure, a sweep does it. */
+/** Tidies the chains of these members, each chain once. Never rejects: after a failure, a sweep tidies the chain. */
 export async function tidyAfter(members: readonly EndedMember[]): Promise<void> {
   const seen = new Set<string>();
   const tidy = async ({ call, keys, revision }: EndedMember): Promise<void> => {
@@ -174,7 +177,7 @@ export async function tidyAfter(members: readonly EndedMember[]): Promise<void> 
   for (const { onTidied } of members) onTidied();
 }
 
-/** Forgets the members that nobody needs any more, and the chain with the last one. False if nothing has changed. */
+/** Forgets the members that nobody needs any more, and deletes an empty chain. False if nothing has changed. */
 export async function tidyChain(call: QueueCall, id: string): Promise<boolean> {
   const { deps, prefix, deadline } = call;
   const key = chainKey(prefix, id);
@@ -197,7 +200,10 @@ export async function tidyChain(call: QueueCall, id: string): Promise<boolean> {
   return false;
 }
 
-/** Those that exist, the first that is done after each of these, and dropped ones whose successor has no result yet. */
+/**
+ * The members that must stay: each member whose job exists, the first done member after such a member, and each dropped
+ * member whose successor has no result yet.
+ */
 function neededIn(chain: Chain): Member[] {
   let followsJob = false;
   return chain.members.filter((member) => {
@@ -243,7 +249,7 @@ function laterThan({ members }: Chain, member: Member): Member[] {
   return members.slice(members.indexOf(member) + 1);
 }
 
-/** Any `add` can use the first id again, so its job says nothing about the others. */
+/** Any `add` can use the chain's first id again, so a job with that id is never a successor. */
 function canSucceed(chain: Chain, { id, job, isDone }: Member): boolean {
   return id !== chain.id && (job !== undefined || isDone);
 }
@@ -280,7 +286,8 @@ async function readMember(call: QueueCall<QueueStore>, chain: string, id: string
   ]);
   const link = linkIn(row);
   if (link?.chain !== chain) return { id, isDone: true, isReused: pointer !== undefined };
-  // Most members of a long chain end here, after reads that share requests. A job that has used the id again is no member.
+  // Most members of a long chain are dropped, and need only the reads above, which share requests. A job that has used
+  // the id again is no member.
   if (link.replaced === '') return { id, link, pointer, isDone: false };
   const has = async (start: string): Promise<boolean> =>
     (await deps.kv.count({ prefix, start, end: `${start}\0`, revision, ...deadline.step() })) > 0;

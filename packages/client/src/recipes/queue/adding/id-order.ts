@@ -6,11 +6,11 @@
  * An add need not wait for an add in the same lane, because a lane keeps its own order (`adder.ts`).
  */
 
-/** The open calls with one id. Its promises never reject. */
+/** The open calls with one id. The promises never reject. */
 interface Open {
   readonly writes: Promise<unknown> | undefined;
   readonly all: Promise<unknown>;
-  /** Of the last call, if that is an add. */
+  /** The lane of the last call, if that call is an add. */
   readonly lane: object | undefined;
 }
 
@@ -29,7 +29,7 @@ export class IdOrder {
   enter(ids: readonly string[], kind: 'read' | 'write' | object, call: Promise<unknown>): Promise<unknown> | undefined {
     const lane = typeof kind === 'object' ? kind : undefined;
     const earlier = [...new Set(ids.flatMap((id) => this.#open.get(id) ?? []))];
-    // A call can give up before those that it waits for have ended.
+    // A call can give up before the calls that it waits for have ended.
     const all = Promise.allSettled([call, ...earlier.map((each) => each.all)]).then(() => {
       for (const id of ids) if (this.#open.get(id) === open) this.#open.delete(id);
     });

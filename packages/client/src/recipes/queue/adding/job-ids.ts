@@ -2,8 +2,8 @@
  * Deduplication and `replace` for new jobs that have a custom id.
  *
  * Jobs are stored by their position, so the key `ids/ID`, the *pointer*, is a unique index from the id to the job. If
- * an unfinished job has the id, the new job is skipped as a duplicate, or with `replace` takes over the id. A dead letter
- * gives up its id first (`dead-letter.ts`).
+ * an unfinished job has the id, the new job is skipped as a duplicate, or with `replace` takes over the id. A dead
+ * letter gives up its id first (`dead-letter.ts`).
  *
  * Producers can race with each other and with workers, so this is a compare-and-swap: a producer reads the pointer, and
  * its transaction fails if that has changed since, or if a worker has taken the job to be replaced. A job that is
@@ -42,25 +42,25 @@ export interface NamedJob {
 export interface IdState {
   /** The modRevision of the pointer. */
   readonly revision: number;
-  /** Whether a job or dead letter has this id, or the id stands for one. */
+  /** Whether a job or dead letter has this id, or the id stands for a successor. */
   readonly isUsed: boolean;
-  /** The keys of that job. */
+  /** The keys of the job or dead letter that the id stands for. */
   readonly current?: JobKeys | undefined;
   readonly isDead?: boolean | undefined;
   /** The key of the notice that the id's last job has left, if any. */
   readonly notice?: string | undefined;
-  /** Only read for a job that replaces another. These keys may not exist. */
+  /** The stored job with this id. It is only read if a new job replaces it, and its keys may not exist. */
   readonly old?: StoredJob | undefined;
-  /** If none is stored, a job that replaces another gets one without members. */
+  /** The id's chain. If no chain is stored, a job that replaces another gets a chain without members. */
   readonly chain?: Chain | undefined;
 }
 
 /** What a transaction does for its new jobs. */
 export interface Plan<Job> {
-  /** In their order. A job that is missing here is a duplicate, or was replaced by a later one. */
+  /** The jobs to write, in their order. A job that is missing here is a duplicate, or was replaced by a later job. */
   readonly written: ReadonlyMap<Job, JobKeys>;
   readonly duplicates: ReadonlySet<Job>;
-  /** The stored jobs that it deletes. */
+  /** The stored jobs that the transaction deletes. */
   readonly replaced: readonly JobKeys[];
   /** The generated id under which the replacement for an id is stored. */
   readonly successors: ReadonlyMap<string | undefined, string>;
@@ -74,9 +74,11 @@ interface Planning {
   readonly replaced: JobKeys[];
 }
 
-/** The keys of the old job, and its `order` key. */
+/** The operations that delete the keys of the old job, and its `order` key. */
 export const REPLACE_OPERATIONS = 8;
-/** In addition: a second old job and its pointer, a result, five links and the chain. */
+/**
+ * The further operations for a job in a chain: a second old job and its pointer, a result, five links and the chain.
+ */
 const CHAIN_OPERATIONS = REPLACE_OPERATIONS + 8;
 /** All keys in the transaction of a job in a chain, with its comparisons and the names in its values. */
 const CHAIN_KEYS = 48;
@@ -106,7 +108,7 @@ export async function readId(call: QueueCall, id: string, replaces = false): Pro
   return { ...own, chain, current, isUsed: true, isDead };
 }
 
-/** Like {@link readId}, after it has given a dead letter with this id another one. */
+/** Like {@link readId}, but first renames a dead letter that has this id. */
 export async function readFreeId(call: QueueCall, id: string): Promise<IdState> {
   for (;;) {
     const state = await readId(call, id);
@@ -116,8 +118,8 @@ export async function readFreeId(call: QueueCall, id: string): Promise<IdState> 
 }
 
 /**
- * Splits jobs that only fit into one transaction without their chains and notices. Two ids of one chain cannot share
- * one at all. A job that has no room for its chain loses it in `states`; see "The largest jobs" in `README.md`.
+ * Splits jobs that only fit into one transaction without their chains and notices. Two ids of one chain never share a
+ * transaction. A job that has no room for its chain loses the chain in `states`; see "The largest jobs" in `README.md`.
  */
 export function splitForChains<Job extends NamedJob & NewJob>(
   deps: RecipeDeps,
@@ -212,8 +214,8 @@ export function planJobs<Job extends NamedJob>(
 }
 
 /**
- * Returns the id for the new value: that of the newest member if it is free, or else `generated`. The other jobs get it as
- * their successor.
+ * Returns the id for the new value: the id of the newest member if no worker holds that member, or else `generated`.
+ * The new job becomes the successor of the other jobs.
  */
 function planSuccessor(planning: Planning, chain: Chain, asked: IdJob, generated: string): string {
   const { txn, prefix } = planning;
@@ -250,7 +252,10 @@ function planSuccessor(planning: Planning, chain: Chain, asked: IdJob, generated
   return successor;
 }
 
-/** The transaction fails if the id has another job by then, or if that was taken or given back. */
+/**
+ * Deletes the id's old job, unless a worker holds it. The transaction fails if the id has another job by then, or if
+ * the old job was taken or given back.
+ */
 function deleteUnlessHeld({ txn, prefix, replaced }: Planning, { id, revision, old }: IdJob): void {
   txn.if(pointerOf(prefix, id), 'modRevision', '=', revision);
   if (old === undefined) return;

@@ -12,7 +12,7 @@ import { type OwnOptions, PRIORITY_MAX } from '../formats/job-keys.js';
 
 /** The options that are stored with a job. */
 export interface JobOptions {
-  /** From 0 (default) to 9. A job runs only while none with a higher priority is waiting. */
+  /** From 0 (default) to 9. A job runs only while no job with a higher priority is waiting. */
   readonly priority?: number | undefined;
   /** How many attempts this job gets. Default: the option of this queue, or else of the worker's. */
   readonly attempts?: number | undefined;
@@ -26,12 +26,12 @@ export interface AddOptions extends JobOptions, CallOptions {
   readonly delay?: Duration | undefined;
   /**
    * The job's id, up to 512 bytes. Nothing is added while this id stands for an unfinished job.
-   * A dead letter gets a generated id, and keeps this one as its `formerId`.
+   * A dead letter gets a generated id, and keeps this id as its `formerId`.
    */
   readonly id?: string | undefined;
   /**
-   * Such as a tenant, up to 256 bytes. Jobs of one group run one at a time, in the order of adding, and groups take turns.
-   * Not with `delay`, `priority`, `replace`, or a value above 256 KiB.
+   * The job's group, such as a tenant, up to 256 bytes. Jobs of one group run one at a time, in the order of adding,
+   * and groups take turns. A job in a group cannot have `delay`, `priority`, `replace`, or a value above 256 KiB.
    */
   readonly group?: string | undefined;
   /** Called for each job that was not added because of its id, just before the call or the commit resolves. */
@@ -43,12 +43,12 @@ export interface AddOneOptions extends AddOptions {
   /**
    * Replaces the waiting, delayed or dead job with this `id`. With a `delay`, only the last of many calls runs.
    *
-   * If a worker holds the job, it goes on, and `add` returns the generated id of a second job, which may run beside it.
-   * Later calls replace the second job, also after the first has ended.
+   * If a worker holds the job, the job keeps running, and `add` returns the generated id of a second job, which may run
+   * beside it. Later calls replace the second job, also after the first has ended.
    *
    * If the first job fails or is given back, the second takes its place: `get` and `result` answer for it, and an `add`
-   * with this id is a duplicate. The first is tried again only if you have removed the second, or if its value is near the
-   * size limit. If the first job succeeds, `get` finds nothing, although the second may have yet to start.
+   * with this id is a duplicate. The first is tried again only if you have removed the second, or if its value is near
+   * the size limit. If the first job succeeds, `get` finds nothing, although the second may have yet to start.
    *
    * Wait for results with your own id: if several replacements fail in a row, older generated ids get no result.
    */
@@ -83,7 +83,10 @@ export const addNames: ReadonlySet<string> = new Set([...jobOptionNames, 'delay'
 export const addOneNames: ReadonlySet<string> = new Set([...addNames, 'replace']);
 const ID_BYTES_MAX = 512;
 const GROUP_BYTES_MAX = 256;
-/** The transaction that adds such a job has its value twice, and one that moves it can also have a dead letter. */
+/**
+ * The transaction that adds a job to a group has the job's value twice. A transaction that moves the job can also have
+ * a dead letter.
+ */
 const GROUP_JOB_BYTES_MAX = 256 * 1024;
 
 export function settingsOf(options: Omit<AddOneOptions, 'id'> & { readonly id?: unknown }): JobSettings {
@@ -123,7 +126,8 @@ export function checkJobOptions({
       `priority is ${shownOption(priority)}; allowed: an integer from 0 (last) to ${PRIORITY_MAX} (first)`,
     );
   }
-  // The classes of Temporal have a tag. Another object is likely one of BullMQ, such as `{ type: 'exponential' }`.
+  // The classes of Temporal have a tag. Another object is likely a backoff of BullMQ, such as
+  // `{ type: 'exponential' }`.
   if (typeof backoff === 'function' || (typeof backoff === 'object' && !backoff?.[Symbol.toStringTag])) {
     const message =
       "the backoff of a job must be a time, such as '30s'; for one that grows, give the workers a function in kv.queue(name, { backoff })";

@@ -1,10 +1,10 @@
 /**
- * Reads `order` keys, and deletes them when their jobs are gone. Such a key tells later producers the time of the newest jobs, so that
- * a slow clock cannot put a job ahead of them (`adder.ts`).
+ * Reads `order` keys, and deletes them when their jobs are gone. Such a key tells later producers the time of the
+ * newest jobs, so that a slow clock cannot put a job ahead of them (`adder.ts`).
  *
  * A job that was added alone has its own key, which is deleted with it. Jobs that were added together share one, and
  * can end in any order. There is no reference count: each transaction that deletes such a job also reads whether any of
- * the others is left, and if none is, a second one deletes the key.
+ * the others is left, and if none is, a second transaction deletes the key.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Txn, TxnResult, TxnRows } from '../../../kv/txn.js';
@@ -29,11 +29,14 @@ export interface End extends Omit<Position, 'index'> {
 interface Removal {
   readonly succeeded: boolean;
   readonly results: readonly unknown[];
-  /** Resolves when the shared keys are deleted, or that has failed. A key that stays does no harm, and expires. */
+  /**
+   * Resolves when the shared keys are deleted, or their deletion has failed. A key that stays does no harm, and
+   * expires.
+   */
   readonly cleanUp: Promise<unknown> | undefined;
 }
 
-/** Removes the `order` keys that nobody has deleted. A clock that is behind by less has caught up by then. */
+/** This ttl removes the `order` keys that nobody has deleted. A clock that is behind by less has caught up by then. */
 export const ORDER_TTL_MS = 86_400_000;
 
 export async function readEnd({ deps, prefix, deadline }: QueueCall, priority: number): Promise<End> {
@@ -70,7 +73,10 @@ export async function commitRemoval(
   return { ...answer, cleanUp: removeShared(answer) };
 }
 
-/** For a caller that commits the transaction itself, and then passes on its answer. It must have no list so far. */
+/**
+ * Like {@link commitRemoval}, for a caller that commits the transaction itself, and passes the answer to the returned
+ * function. The transaction must have no list so far.
+ */
 export function removeOrderKeys(
   kv: Pick<RecipeDeps['kv'], 'txn'>,
   txn: Txn,

@@ -3,15 +3,16 @@
  * change the caller's branch.
  *
  * A job's position needs a read (`adder.ts`), and a client runs only a few lists at once. So callers share the *next*
- * read. One that has begun could miss a job whose `add` was acknowledged since.
+ * read. A read that has begun could miss a job whose `add` was acknowledged since.
  *
- * Any time can pass between `addTo` and the commit, so guards check what was read. If one fails, the commit reads again:
+ * Any time can pass between `addTo` and the commit, so guards check what was read. If one fails, the commit reads
+ * again:
  *
  * - A group runs in the order of the commits, so no parked job of the group may lie behind the new one. A commit that
  *   loses twice puts its job ahead of the clock, by as long as it has tried. So a distant producer gets past near ones.
- *   If one of those has a faster clock, that can take as long as the clocks differ.
- * - The id's job must not have changed: by now it may be dead, have left a notice, or have a successor (`chains.ts`). Only
- *   the first try checks that, or a busy id could hold up the commit for ever.
+ *   If a near producer has a faster clock, that can take as long as the clocks differ.
+ * - The id's job must not have changed: by now it may be dead, have left a notice, or have a successor (`chains.ts`).
+ *   Only the first try checks that, or a busy id could hold up the commit for ever.
  */
 import type { Closer } from '../../../base/closer.js';
 import { invalidArgument } from '../../../base/errors.js';
@@ -34,18 +35,21 @@ interface Caller {
   readonly closer?: Closer | undefined;
   /** Waits for the earlier calls with the job's id. */
   readonly inTurn?: (id: string) => Promise<void>;
-  /** For a transaction that is only checked, and never sent: nothing is read or written, and this stands for the read. */
+  /**
+   * For a transaction that is only checked, and never sent: nothing is read or written, and this position replaces the
+   * read.
+   */
   readonly dryEnd?: End | undefined;
 }
 
 /** A job in a transaction. */
 interface Pending extends NewJob {
   readonly settings: JobSettings;
-  /** Undefined without a group. */
+  /** The jobs that the same branch adds to this job's group. Undefined without a group. */
   readonly series: Series | undefined;
-  /** How many jobs of its series come before it. */
+  /** How many jobs of the series come before this job. */
   readonly index: number;
-  /** Of the last try. The job keeps its id, and without a group also its place. */
+  /** The job's keys in the last try. The job keeps its id, and without a group also its place. */
   readonly known?: JobKeys;
   /** How often the commit has read again, and since when. */
   readonly renewals: number;
@@ -56,26 +60,29 @@ interface Pending extends NewJob {
 interface Series {
   readonly firstHasId: boolean;
   length: number;
-  /** Of its first job. When a commit reads again, the others go directly behind that one. */
+  /** The place of the series' first job. When a commit reads again, the other jobs go directly behind the first. */
   place?: Promise<Place>;
 }
 
 interface Place extends End {
-  /** The time that the job takes to get past those of other producers, or 0. */
+  /** The time in the position that puts the job behind the jobs of other producers, or 0. */
   readonly aheadMs: number;
 }
 
-/** For each branch of a transaction, by queue and group. */
+/** The series of each branch of a transaction, by queue and group. */
 const seriesOfBranches = new WeakMap<object, Map<string, Series>>();
 
 export class TxnAdder {
   readonly #deps: RecipeDeps;
   readonly #name: string;
-  /** By what they read, and by whether their callers have a time limit. */
+  /** The shared reads, by what they read, and by whether their callers have a time limit. */
   readonly #reads = new Map<string, Batcher<WaitingCall<End>>>();
-  /** Of the last job, or of the end of its series. Jobs may have the same time and revision, and keep their order by this. */
+  /** The `chance` of the last job, or of the end of its series. It orders jobs that have the same time and revision. */
   #chance: number | undefined = undefined;
-  /** The latest time that a job has got to go ahead. Later commits of this client keep their order behind it. */
+  /**
+   * The latest time ahead of the clock that a job has got. Later commits of this client keep their order behind that
+   * job.
+   */
   #aheadMs = 0;
 
   constructor(deps: RecipeDeps, name: string) {
@@ -116,7 +123,7 @@ export class TxnAdder {
     const [nested, guard] = [deps.kv.txn() as TxnBuilder, deps.kv.txn() as TxnBuilder];
     // A second commit of the transaction must not write over a job that is running.
     if (keys.pointer === undefined) nested.if(keys.job, 'version', '=', 0);
-    // Also true if the job that has this id now ends before the commit.
+    // This comparison is also true if the job that has this id now ends before the commit.
     else nested.if(keys.pointer, 'modRevision', '<', (state?.isUsed === false ? state.revision : 0) + 1);
     const successor = state?.current?.pointer;
     if (successor !== undefined && successor !== keys.pointer) nested.if(successor, 'version', '=', 0);
@@ -124,7 +131,8 @@ export class TxnAdder {
     if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
     const stale = [state && keys.result, state?.chain && keys.link, state?.notice].flatMap((key) => key ?? []);
     for (const key of stale) nested.delete(key);
-    // A lost race must not make the transaction too large. The first job of the series has an `order` key with this time.
+    // A lost race must not make the transaction too large. The first job of the series has an `order` key with this
+    // time.
     const optional = stale.length + Number(index > 0 && order !== undefined);
     if (group !== undefined && isFirst)
       guard.ifAll([`${keys.parked}\0`, `${parkedPrefix(end.prefix, group)}~`], 'version', '=', 0);
@@ -150,7 +158,7 @@ export class TxnAdder {
     return { ...(caller.dryEnd ?? (await this.#end(job.settings, caller))), chance, aheadMs };
   }
 
-  /** Reads the group's last job, because its time can be later than that of any `order` key, as after an import. */
+  /** Reads the group's last job, because its time can be later than the time of any `order` key, as after an import. */
   async #timeAhead({ sinceMs = 0 }: Pending, group: string, { deadline }: Caller): Promise<number> {
     const lastTimeMs = async ({ deps: { kv }, prefix }: QueueCall): Promise<number> => {
       const folder = parkedPrefix(prefix, group);
@@ -184,7 +192,7 @@ export class TxnAdder {
     }
   }
 
-  /** A first job with an id may be a duplicate. Those behind it could then be parked in a group without a head. */
+  /** A first job with an id may be a duplicate. The jobs behind it could then be parked in a group without a head. */
   #joinSeries({ branch }: TxnBuilder, group: string, { id }: NewJob): Series {
     const groups = seriesOfBranches.getOrInsert(branch, new Map());
     const key = JSON.stringify([this.#deps.prefix.prefix('').join(), this.#name, group]);

@@ -9,13 +9,19 @@ import type { QueueCall } from '../formats/queue-prefix.js';
 interface Written {
   readonly keys: JobKeys;
   readonly json: Uint8Array | string;
-  /** Of its group in this branch. Comparisons do not see the branch's writes, so only that job can become the head. */
+  /**
+   * Whether the job is the first of its group in this branch. Comparisons do not see the branch's writes, so only the
+   * first job can become the head.
+   */
   readonly isFirst: boolean;
-  /** Its time is later than the one that other producers have read, so it needs an `order` key even if it is parked. */
+  /**
+   * Whether the job's time is later than the time that other producers have read. Such a job needs an `order` key even
+   * if it is parked.
+   */
   readonly isAhead?: boolean;
 }
 
-/** Of a job that can become the head of its group, beyond those of one that is parked. */
+/** The operations that a job which can become the head of its group needs beyond those of a parked job. */
 export const HEAD_OPERATIONS = 4;
 
 /** Returns the `order` key that the transaction must also write, if any. */

@@ -1,15 +1,15 @@
 /**
- * The token of a claim: the value of its marks, and the name of its `active` key. It says who runs the claim's jobs and
- * since when, so that this costs no further write. It is `LEASE.NUMBER.START.PID.HOST`. A worker over HTTP has an empty
- * PID, and may have `%:NAME` after its HOST. In 0.7.0 the token ends after the number.
+ * The token of a claim: the value of its marks, and the name of its `active` key. The token says who runs the claim's
+ * jobs and since when, so that this costs no further write. It is `LEASE.NUMBER.START.PID.HOST`. A worker over HTTP has
+ * an empty PID, and may have `%:NAME` after its HOST. In 0.7.0 the token ends after the number.
  */
 import { escapeName, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 
 /** The process that runs a job. */
 export interface JobWorker {
-  /** The name of its machine or container. For a worker over HTTP, its IP address. */
+  /** The name of the worker's machine or container. For a worker over HTTP, this is its IP address. */
   readonly host: string;
-  /** Its process id there. Missing for a worker over HTTP. */
+  /** The worker's process id. Missing for a worker over HTTP. */
   readonly pid?: number | undefined;
   /** The name that a worker over HTTP has given, if any. */
   readonly name?: string | undefined;
@@ -32,7 +32,7 @@ export function attemptIn(token: string): { readonly startedAtMs?: number; reado
   return { startedAtMs: Number(start), worker: { host: unescapeName(host), ...more } };
 }
 
-/** For people. */
+/** Describes a worker for people to read. */
 export function workerText({ host, pid, name }: JobWorker): string {
   if (name !== undefined) return `${name} at ${host}`;
   return pid === undefined ? host : `${host}, process ${pid}`;

@@ -6,7 +6,7 @@ import { toBytes } from '../../../base/bytes.js';
 import { ClientError } from '../../../base/errors.js';
 import { encodeJson } from '../../../base/json-value.js';
 
-/** For the command: valid JSON that is stored as it is, because parsing would round its numbers. */
+/** Valid JSON from the command. It is stored as it is, because parsing would round its numbers. */
 export class JsonText {
   readonly text: string;
 
@@ -15,7 +15,7 @@ export class JsonText {
   }
 }
 
-/** For the command: stands for a program's output that cannot be a result. */
+/** The command passes this in place of a program's output that cannot be a result. */
 export class Unstorable {
   readonly reason: ClientError;
 
@@ -41,7 +41,7 @@ export function jsonBytes(
 }
 
 /**
- * The error for `onError`. Its `field` tells it from a failure of the job.
+ * Makes the error for `onError`. The error's `field` tells it from a failure of the job.
  * @param isPartly JSON has lost a part of the value. The rest is stored, because the work cannot be refused any more.
  */
 export function dropped(field: keyof typeof notices, cause: unknown, isPartly = false): ClientError {

@@ -25,33 +25,39 @@ export interface JobKeys {
   /** Holds the value instead of `job`, while an earlier job of its group exists. */
   readonly parked: string | undefined;
   /**
-   * Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. In a
-   * backoff, it can hold `{ error, time, stack }` as JSON.
+   * Makes the job unavailable. The mark has a lease while a worker holds the job, and a ttl while the job is delayed.
+   * In a backoff, the mark can hold `{ error, time, stack }` as JSON.
    */
   readonly mark: string;
-  /** Written by each worker that takes the job, so its version is the number of takes. */
+  /** Each worker that takes the job writes this key, so its version is the number of takes. */
   readonly tries: string;
-  /** Says which takes were no attempts; see {@link triesOf}. Only a job that was taken before can have one. */
+  /** Says which takes were no attempts; see {@link triesOf}. Only a job that was taken before can have this key. */
   readonly uncounted: string;
-  /** Holds the job's {@link OwnOptions} as JSON, if it has any. It stays beside a dead letter. */
+  /** Holds the job's {@link OwnOptions} as JSON, if the job has any. The key stays beside a dead letter. */
   readonly options: string;
-  /** Holds the dead letter: `{ value, error, time, stack, formerId }` as JSON. Letters that early versions stored have no time or stack. */
+  /**
+   * Holds the dead letter: `{ value, error, time, stack, formerId }` as JSON. Letters that early versions stored have
+   * no time or stack.
+   */
   readonly dead: string;
   /** Exists beside a dead letter that has no room for the value. The value then stays in `job`, marked for ever. */
   readonly oversized: string;
-  /** Tells later producers the time in this job's position; see `adder.ts`. Only some jobs have one. */
+  /** Tells later producers the time in this job's position; see `adder.ts`. Only some jobs have this key. */
   readonly order: string | undefined;
   /** The prefix of the `job` keys that share this `order` key. Undefined if the job was added alone. */
   readonly batch: string | undefined;
   /** Holds the name of a job that `add` was given an id or a group for. */
   readonly pointer: string | undefined;
-  /** Holds what the running attempt has reported, as JSON. It has the worker's lease. */
+  /** Holds what the running attempt has reported, as JSON. The key has the worker's lease. */
   readonly progress: string;
-  /** Holds what the job returned as JSON, or nothing for undefined. It is named by the id, and has a ttl. */
+  /** Holds what the job returned as JSON, or nothing for undefined. The key is named by the id, and has a ttl. */
   readonly result: string;
-  /** Holds `{ code, message }` as JSON if the job has ended without its result. It is named by the id, and has a ttl. */
+  /**
+   * Holds `{ code, message }` as JSON if the job has ended without its result. The key is named by the id, and has a
+   * ttl.
+   */
   readonly notice: string;
-  /** Makes the job a member of a chain; see `chains.ts`. It is named by the id. */
+  /** Makes the job a member of a chain; see `chains.ts`. The key is named by the id. */
   readonly link: string;
 }
 
@@ -61,7 +67,7 @@ type KeyKind = Exclude<keyof JobKeys, 'name' | 'id' | 'group' | 'batch'>;
 
 const anyState: readonly StoredState[] = ['waiting', 'parked', 'delayed', 'dead', 'oversized'];
 
-/** In which states a key goes with its job. `id`: in all, unless another job takes over the id. */
+/** The states in which a key is deleted with its job. `id` means all states, unless another job takes over the id. */
 const deletedIn: Readonly<Record<KeyKind, readonly (StoredState | 'id')[]>> = {
   job: ['waiting', 'delayed', 'oversized'],
   dead: ['dead', 'oversized'],
@@ -73,18 +79,18 @@ const deletedIn: Readonly<Record<KeyKind, readonly (StoredState | 'id')[]>> = {
   uncounted: ['waiting', 'delayed'],
   pointer: ['id'],
   result: ['id'],
-  // Adding the id has deleted it.
+  // Adding the id has already deleted the notice.
   notice: [],
-  // Jobs can share it: see `order-keys.ts`.
+  // Jobs can share an `order` key: see `order-keys.ts`.
   order: [],
-  // It ends with the attempt.
+  // The progress is deleted when the attempt ends.
   progress: [],
-  // Without it, the job would count as done.
+  // Without its link, a removed job would count as done.
   link: [],
 };
 const keyKinds = Object.keys(deletedIn) as KeyKind[];
 
-/** These replace the options of the worker's queue. */
+/** A job's own options, which replace the options of the worker's queue. */
 export interface OwnOptions {
   readonly attempts?: number | undefined;
   /** In milliseconds. */
@@ -110,7 +116,7 @@ export interface Position {
   readonly revision: number;
   /** A random number below 1, which tells concurrent producers apart. */
   readonly chance: number;
-  /** Counts the jobs that are added together, from 1. It is 0 for a job that is added alone. */
+  /** Counts the jobs that are added together, from 1. The index is 0 for a job that is added alone. */
   readonly index: number;
 }
 
@@ -121,23 +127,26 @@ const REVISION_DIGITS = 9;
 const CHANCE_DIGITS = 8;
 const CHANCES = 36 ** CHANCE_DIGITS;
 const ALONE = '00000';
-/** Added to the index of a job that has become the head of its group. No call adds this many jobs. */
+/** This is added to the index of a job that has become the head of its group. No call adds this many jobs. */
 const MOVED_INDEX = 35 * 36 ** 4;
-/** Of all fields of a position. */
+/** The length of all fields of a position together. */
 export const POSITION_DIGITS = 31;
 /** Chances that differ by this much have different digits. */
 export const CHANCE_STEP = 2 / CHANCES;
 export const PRIORITY_MAX = 9;
 /** Five years. A priority is only an earlier time in the name, so a claim needs to know nothing of it. */
 export const PRIORITY_MS = 5 * 365 * 86_400_000;
-/** No escaped id begins like these. They share the folder `ids`, because a stored role may have one grant for each folder. */
+/**
+ * No escaped id begins like these prefixes. Links and chains share the folder `ids`, because a stored role may have one
+ * grant for each folder.
+ */
 const LINK = '%L';
 const CHAIN = '%C';
 /** The options of a job in a group are stored by its id, because its name changes when it becomes the head. */
 const GROUP_OPTIONS = '%O';
 /** Notices share the folder `uncounted`, because a full node still accepts its keys. */
 const NOTICE = '%N';
-/** Between a group and the rest of a name. No escaped name contains it. */
+/** The separator between a group and the rest of a name. No escaped name contains it. */
 const SEPARATOR = '%:';
 const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+?)(?:%:(.+))?)?$/s;
 const parkedName = /^~(.+?)%:(.+)$/s;
@@ -176,7 +185,10 @@ export function keysOf(prefix: string, stored: string): JobKeys {
   };
 }
 
-/** The keys to delete with a job that is in one of these states. By default, the first two are `job` and `dead`, and `parked` follows them. */
+/**
+ * The keys to delete with a job that is in one of these states. By default, the first two are `job` and `dead`, and
+ * `parked` follows them.
+ */
 export function keysToDelete(keys: JobKeys, states: readonly (StoredState | 'id')[] = anyState): string[] {
   const wanted = states.filter((state) => state !== 'id' || keys.pointer !== undefined);
   const kinds = keyKinds.filter((kind) => deletedIn[kind].some((state) => wanted.includes(state)));
@@ -197,8 +209,8 @@ export function nameWith(position: string, id: string | undefined, group?: strin
 }
 
 /**
- * The name of a parked job that moves to `place` as the head of its group. Its random digits say how long before that
- * time it was added. They count down, so that the older of two heads comes first.
+ * The name of a parked job that moves to `place` as the head of its group. The name's random digits say how long before
+ * that time the job was added. The digits count down, so that the older of two heads comes first.
  */
 export function headNameAt(place: Omit<Position, 'chance'>, { name, id, group }: JobKeys): string {
   const waitedMs = Math.max(0, place.timeMs - (timeIn(name) ?? place.timeMs));
@@ -230,7 +242,9 @@ export function shortNameAt({ timeMs, chance }: Pick<Position, 'timeMs' | 'chanc
   return `${digits(timeMs, TIME_DIGITS)}z${randomDigits(chance, CHANCE_DIGITS - 1)}`;
 }
 
-/** The name in a key that begins with `start`. Undefined for other keys, such as those of a queue with a longer name. */
+/**
+ * The name in a key that begins with `start`. Undefined for other keys, such as those of a queue with a longer name.
+ */
 export function nameIn(key: string, start: string): string | undefined {
   return key.startsWith(start) && !key.includes('/', start.length) ? key.slice(start.length) : undefined;
 }
@@ -265,12 +279,18 @@ export function groupKey(prefix: string, group: string): string {
   return queueKey(prefix, 'groups', escapeName(group));
 }
 
-/** Of the {@link JobKeys.parked} keys of a group. Their names sort after those in `jobs`, so one cursor serves both. */
+/**
+ * The prefix of a group's {@link JobKeys.parked} keys. Their names sort after the names in `jobs`, so one cursor serves
+ * both folders.
+ */
 export function parkedPrefix(prefix: string, group: string): string {
   return queueKey(prefix, 'parked', `~${escapeName(group)}${SEPARATOR}`);
 }
 
-/** The queue is paused while this key exists. With one part less, that of a queue `Q/jobs` would be a job of `Q`. */
+/**
+ * The queue is paused while this key exists. With one part less, the pause key of a queue `Q/jobs` would be a job of
+ * `Q`.
+ */
 export function pauseKey(prefix: string): string {
   return queueKey(prefix, 'pause', 'all');
 }
@@ -317,7 +337,7 @@ export function timeOfOrder(name: string): number {
   return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
 }
 
-/** The time with which a name begins. One that was written by hand may have none. */
+/** The time with which a name begins. A name that was written by hand may have none. */
 export function timeIn(name: string): number | undefined {
   return /^[0-9][0-9a-z]{8}/.test(name) ? Number.parseInt(name.slice(0, TIME_DIGITS), 36) : undefined;
 }
@@ -332,7 +352,7 @@ export function orderName(timeMs: number): string {
   return timeName(TIME_MS_MAX - timeMs);
 }
 
-/** The same for this time and revision. */
+/** How the names of {@link JobKeys.order} keys with this time and revision begin. */
 export function orderNameAt({ timeMs, revision }: Pick<Position, 'timeMs' | 'revision'>): string {
   return orderName(timeMs) + digits(revision, REVISION_DIGITS);
 }

@@ -41,7 +41,7 @@ export async function withPrefix<T>(
   }
 }
 
-/** The first key after all with a prefix that ends in a slash. */
+/** The first key after all keys with a prefix that ends in a slash. */
 export function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;
 }

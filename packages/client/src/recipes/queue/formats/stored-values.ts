@@ -18,7 +18,7 @@ export interface Letter {
   readonly formerId: string | undefined;
 }
 
-/** The writes of a transaction. Those without a value delete their key. */
+/** The writes of a transaction. A write without a value deletes its key. */
 export type Writes = readonly { readonly key: string; readonly value?: string }[];
 
 export type StoredRepeat = Schedule<number> &
@@ -33,7 +33,7 @@ const BEFORE_JOB = '{"value":';
 /** The latest time that a `Date` can hold. */
 const DATE_MS_MAX = 8.64e15;
 
-/** Also reads the mark of a job in a backoff. Undefined for a value that has no error. */
+/** Parses a dead letter, or the mark of a job in a backoff. Undefined for a value that has no error. */
 export function letterOf(text: string): Letter | undefined {
   const { error, time, stack, formerId } = fieldsOf(text, false);
   if (typeof error !== 'string') return undefined;
@@ -52,7 +52,7 @@ export function letterOf(text: string): Letter | undefined {
   };
 }
 
-/** Returns a dead letter to its place in the queue. Not for one with a group. */
+/** The writes that return a dead letter to its place in the queue. The letter must have no group. */
 export function retryWrites({ dead, job, mark, oversized }: JobKeys, { json }: Letter): Writes {
   return json === undefined
     ? [dead, mark, oversized].map((key) => ({ key }))
@@ -64,7 +64,10 @@ export function deleteWrites(keys: JobKeys, { json }: Letter): Writes {
   return keysToDelete(keys, [json === undefined ? 'oversized' : 'dead', 'id']).map((key) => ({ key }));
 }
 
-/** Undefined for a value that no queue has written. Workers check its options when they use them. */
+/**
+ * Parses a repeating job. Undefined for a value that no queue has written. Workers check the options when they use
+ * them.
+ */
 export function repeatOf(text: string, isExact = true): StoredRepeat | undefined {
   const fields = fieldsOf(text, isExact);
   const { every, cron, timeZone, nextAtMs, value } = fields;

@@ -1,8 +1,10 @@
 /**
- * Advances groups whose head was deleted without that (`groups.ts`): by hand, by `clear`, or in data of an older release.
+ * Repairs groups whose head was deleted without an advance (`groups.ts`): by hand, by `clear`, or in data of an older
+ * release.
  *
- * No event tells of such a group, so clients that wait for jobs compare `groups` with `jobs` about every 20 seconds. That
- * only reads. In a queue with many groups, a key with a ttl tells the other clients that one has just done it.
+ * No event tells of such a group, so clients that wait for jobs compare `groups` with `jobs` about every 20 seconds.
+ * The check only reads. In a queue with many groups, a key with a ttl tells the other clients that a client has just
+ * checked.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Scheduled } from '../../../base/deps.js';
@@ -23,12 +25,12 @@ const CHECK_MS = 15_000;
 const CHECK_JITTER_MS = 10_000;
 const PAGE_ROWS_MIN = 16;
 const PAGE_ROWS_MAX = 1_000;
-/** Their next jobs are in memory together. */
+/** The next jobs of this many groups are in memory together. */
 const REPAIRS_AT_ONCE = 250;
 /** After this many lost races, a group waits for the next check. */
 const TRIES = 3;
 
-/** One for each queue of a client. */
+/** Each queue of a client has one `GroupRepair`. */
 export class GroupRepair {
   readonly #deps: RecipeDeps;
   readonly #name: string;
@@ -40,7 +42,7 @@ export class GroupRepair {
     this.#name = name;
   }
 
-  /** Checks whenever that is due, until it is cancelled. A check that has begun goes on. */
+  /** Runs each check when it is due, until the result is cancelled. A check that has begun goes on. */
   start(onError: (error: unknown) => void): Scheduled {
     const { clock, upkeep, random } = this.#deps;
     let timer: Scheduled | undefined;
@@ -50,7 +52,8 @@ export class GroupRepair {
         this.#dueMs = clock.nowMs() + CHECK_MS + random.next() * CHECK_JITTER_MS;
         if (!this.#isChecking) this.#check().catch((error: unknown) => canWait(error) || onError(error));
       }
-      // On a test node this clock stands still, so an idle worker does not slow down `advance`. Each `advance` begins with a check.
+      // On a test node this clock stands still, so an idle worker does not slow down `advance`. Each `advance` begins
+      // with a check.
       timer = upkeep.schedule(Math.ceil(this.#dueMs - clock.nowMs()), checkIfDue);
     };
     checkIfDue();
@@ -69,7 +72,10 @@ export class GroupRepair {
   }
 }
 
-/** For the next check. Taking jobs reports an outage, a full node or a closed client. A role may have no grant for groups. */
+/**
+ * Whether an error can wait for the next check. Taking jobs already reports an outage, a full node or a closed client.
+ * A role may have no grant for groups.
+ */
 function canWait(error: unknown): boolean {
   const code = error instanceof ClientError ? error.code : undefined;
   return code === 'CANCELLED' || code === 'NO_SPACE' || isTransient(error) || needsNewRead(error) || isDenial(error);
@@ -87,7 +93,10 @@ async function checkGroups(call: QueueCall): Promise<void> {
   if (count > PAGE_ROWS_MAX) await deps.kv.set(checked, '', { ttl: CHECK_MS });
 }
 
-/** Reads no values. Each list begins at the next wanted name, and they get shorter while they bring mostly other jobs. */
+/**
+ * Finds the names that have no job, without reading values. Each list begins at the next wanted name. The lists get
+ * shorter while they bring mostly other jobs.
+ */
 async function missingJobs({ deps: { kv }, prefix }: QueueCall, names: string[]): Promise<string[]> {
   const folder = queueKey(prefix, 'jobs');
   const missing = new Set(names.sort());
@@ -103,7 +112,7 @@ async function missingJobs({ deps: { kv }, prefix }: QueueCall, names: string[])
   return [...missing];
 }
 
-/** Advances each group whose key names one of these jobs, if that is gone, and no worker holds it. */
+/** Advances each group whose key names one of these jobs, if the job is gone and no worker holds it. */
 export async function repairGroups(call: QueueCall, jobs: JobKeys[], tries = TRIES): Promise<void> {
   const stuck = (await Promise.all(jobs.map((keys) => readStuck(call, keys)))).flat();
   const heads = stuck.map(({ keys }) => keys);
@@ -126,7 +135,9 @@ export async function repairGroups(call: QueueCall, jobs: JobKeys[], tries = TRI
   throwFirstError(await Promise.allSettled(commits));
 }
 
-/** Empty unless the job is the head of a stuck group. Otherwise it has the keys that the job has left behind. */
+/**
+ * Empty unless the job is the head of a stuck group. Otherwise the result has the keys that the job has left behind.
+ */
 async function readStuck({ deps: { kv }, prefix, deadline }: QueueCall, keys: JobKeys) {
   const { group, name, id, order = [] } = keys;
   if (group === undefined || (await kv.get(groupKey(prefix, group), deadline.step()))?.text() !== name) return [];

@@ -1,5 +1,5 @@
 /**
- * Groups of jobs: those of one group run one at a time, in order, and groups take turns.
+ * Groups of jobs: the jobs of one group run one at a time, in order, and groups take turns.
  *
  * Only a group's first job, its *head*, is under `jobs`, so workers claim it like any other. The rest are *parked*:
  *
@@ -14,10 +14,11 @@
  *
  * A new job becomes the head if `groups/GROUP` is missing, and is parked otherwise. The server decides that, so
  * producers never compete. The transaction that deletes a head also *advances* the group: it moves the first parked job
- * to the end of the queue, or deletes `groups/GROUP` if there is none. `group-repair.ts` handles heads that were deleted
- * in another way. The new position of a head still tells when the job was added; see `headNameAt`.
+ * to the end of the queue, or deletes `groups/GROUP` if there is none. `group-repair.ts` handles heads that were
+ * deleted in another way. The new position of a head still tells when the job was added; see `headNameAt`.
  *
- * A stored queue can have a second head in a group. The group's key does not name that job, so its end advances nothing.
+ * A stored queue can have a second head in a group. The group's key does not name that job, so its end advances
+ * nothing.
  */
 import { txnOperationsMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -46,16 +47,19 @@ import { type QueueCall } from '../formats/queue-prefix.js';
 export interface Advance {
   readonly prefix: string;
   readonly group: string;
-  /** The value of the group's key. Undefined if that is missing, as during an import. */
+  /** The value of the group's key. Undefined if the key is missing, as during an import. */
   readonly head: string | undefined;
-  /** The likely modRevision of that key, which a node compares faster than a value. */
+  /** The likely modRevision of the group's key, which a node compares faster than a value. */
   readonly revision: number | undefined;
   /** The first parked job, its keys as the head, and the `order` key that it may have. */
   readonly next: { readonly row: KeyValue; readonly keys: JobKeys; readonly order: string | undefined } | undefined;
   readonly size: Size;
 }
 
-/** A position behind the waiting jobs and the parked ones. Most of those have no `order` keys, so one key keeps their latest time. */
+/**
+ * A position behind the waiting and the parked jobs. Most parked jobs have no `order` key, so one key keeps their
+ * latest time.
+ */
 export async function readGroupEnd(call: QueueCall): Promise<End> {
   const { deps, prefix, deadline } = call;
   // Below this level, a full node does not let workers advance a group.
@@ -69,8 +73,9 @@ export async function readGroupEnd(call: QueueCall): Promise<End> {
 }
 
 /**
- * One for each job. Undefined if its group has another head.
- * @param writtenAt the modRevision of each job. It saves reading the groups' keys: if one names another job, that advance fails.
+ * Reads an advance for each head. An advance is undefined if the job's group has another head.
+ * @param writtenAt the modRevision of each job. It saves reading the groups' keys: if a key names another job, its
+ * advance fails.
  */
 export async function readAdvances(
   call: QueueCall,
@@ -110,7 +115,7 @@ async function firstParked({ deps: { kv }, prefix, deadline }: QueueCall, groups
       txn.list({ prefix: parkedPrefix(prefix, group), limit: 1 });
     const results = (await txn.read(deadline.step()).catch(noJobChanged)) as TxnRows[];
     for (const [at, { rows, more }] of results.entries()) {
-      // The answer is full, so the rest is read again. It has room for one job at least.
+      // The answer is full, so the rest is read again. An answer has room for one job at least.
       if (rows.length === 0 && more && at > 0) break;
       firsts.push(rows[0]);
     }
@@ -131,7 +136,7 @@ export function writeAdvance(txn: Txn, { prefix, group, head, revision, next }: 
   txn.set(keys.job, row.value).set(key, keys.name).set(pointerOf(prefix, keys.id), keys.name);
 }
 
-/** These transactions change no job, so their unknown outcome is not that of the caller's write. */
+/** These transactions change no job, so their unknown outcome does not put the caller's write in doubt. */
 function noJobChanged(error: unknown): never {
   if (!(error instanceof ClientError) || !error.mayHaveHappened) throw error;
   throw new ClientError(error.code, `no job was changed: reading its group failed with ${error.code}`, {}, error);

@@ -5,7 +5,10 @@
  */
 import { requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
 
-/** Runs at most `runningMax` batches at once. Items that arrive meanwhile form the next one, so load makes it larger. */
+/**
+ * Runs at most `runningMax` batches at once. Items that arrive meanwhile form the next batch, so batches grow with
+ * load.
+ */
 export class Batcher<Item> {
   readonly #run: (items: readonly Item[]) => Promise<void>;
   readonly #runningMax: number;
@@ -37,7 +40,7 @@ export class Batcher<Item> {
 /** The most that an item adds to a transaction. */
 export interface Size {
   readonly operations: number;
-  /** Of its keys and values. */
+  /** The characters of the item's keys and values. */
   readonly characters: number;
 }
 
@@ -45,7 +48,7 @@ export interface Size {
 const CHARACTERS_MAX = requestBytesMax / 4;
 
 /**
- * Splits items into groups that each fit into a transaction. A larger item gets its own.
+ * Splits items into groups that each fit into a transaction. A larger item gets a group of its own.
  * @param spare operations that each transaction needs besides those of its items
  */
 export function* chunksOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => Size, spare = 0): Generator<Item[]> {
@@ -67,7 +70,7 @@ export function* chunksOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => S
   if (chunk.length > 0) yield chunk;
 }
 
-/** Lets callers go on in the order in which they came. Those that become ready together also go on together. */
+/** Lets callers go on in the order in which they came. Callers that become ready together also go on together. */
 export class Line {
   readonly #waiting = new Set<{ isReady: boolean; readonly goOn: () => void }>();
 
@@ -75,12 +78,12 @@ export class Line {
     return this.#waiting.size === 0;
   }
 
-  /** Resolves when `ready` and those of all earlier calls have resolved. They must not reject. */
+  /** Resolves when `ready` has resolved, both of this call and of all earlier calls. These promises must not reject. */
   after(ready: Promise<void> | undefined): Promise<void> {
     return new Promise((resolve) => this.run(ready, resolve));
   }
 
-  /** The same with a callback, so that nothing happens between leaving the line and going on. */
+  /** Like `after`, but with a callback, so that nothing happens between leaving the line and going on. */
   run(ready: Promise<unknown> | undefined, goOn: () => void): void {
     const waiter = { isReady: false, goOn };
     this.#waiting.add(waiter);

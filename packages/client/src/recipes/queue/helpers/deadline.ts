@@ -20,7 +20,7 @@ export class Deadline {
     this.#endMs = this.#timeoutMs === 0 ? undefined : clock.nowMs() + this.#timeoutMs;
   }
 
-  /** Undefined without a limit. */
+  /** The time that is left. Undefined without a limit. */
   get leftMs(): number | undefined {
     return this.#endMs === undefined ? undefined : Math.max(0, Math.round(this.#endMs - this.#clock.nowMs()));
   }
@@ -32,7 +32,7 @@ export class Deadline {
     return { signal, timeoutMs: leftMs };
   }
 
-  /** For a call whose signal has aborted, or else whose time is over. */
+  /** The error for a call whose signal has aborted, or else whose time is over. */
   error(mayHaveHappened: boolean): ClientError {
     const { signal } = this;
     if (signal?.aborted)

@@ -1,21 +1,23 @@
 /**
  * A caller that waits for work which it shares with others, such as a batch. Each caller has its own signal and time
- * limit, and its own `Kv` that may be closed. So a call fails alone, and a shared request is cancelled only when all its
- * calls have given up.
+ * limit, and its own `Kv` that may be closed. So a call fails alone, and a shared request is cancelled only when all
+ * its calls have given up.
  */
 import type { Closer } from '../../../base/closer.js';
 import type { Scheduled } from '../../../base/deps.js';
 import type { RecipeDeps } from '../../recipe.js';
 import { Deadline } from './deadline.js';
 
-/** A request with the same time limit fails first, because its error also says why. */
+/**
+ * A call gives up this late, so that a request with the same time limit fails first. The request's error also says why.
+ */
 const GRACE_MS = 10;
 
 export class WaitingCall<Result> {
   readonly result: Promise<Result>;
-  /** Whether a transaction with one of its writes is unanswered. */
+  /** Whether a transaction with one of the call's writes is unanswered. */
   isWriting = false;
-  /** Once it is, nothing more is sent for it. */
+  /** Once the call is over, nothing more is sent for it. */
   isOver = false;
   readonly #deadline: Deadline;
   readonly #timer: Scheduled | undefined;
@@ -35,7 +37,10 @@ export class WaitingCall<Result> {
       this.#stopClosing = closer?.onClose(() => this.fail(closer.error({ mayHaveHappened: this.isWriting })));
   }
 
-  /** For requests that end when the last of these calls has given up. All of them or none must have a time limit. */
+  /**
+   * The deadline for shared requests, which end when the last of these calls has given up. Either all calls must have a
+   * time limit, or none.
+   */
   static sharedDeadline<Result>(deps: RecipeDeps, calls: readonly WaitingCall<Result>[]): Deadline {
     const isTimed = calls.some((call) => call.#timer !== undefined);
     const timeoutMs = isTimed ? calls.reduce((ms, call) => Math.max(ms, call.#deadline.leftMs ?? 0), 1) : undefined;
@@ -51,7 +56,7 @@ export class WaitingCall<Result> {
     return new Deadline(deps, { timeoutMs, signal: stop.signal });
   }
 
-  /** Ends the call with the outcome of this work, unless it gives up first. */
+  /** Ends the call with the outcome of this work, unless the call gives up first. */
   follow(work: Promise<Result>): Promise<Result> {
     work.then(this.succeed.bind(this), this.fail.bind(this));
     return this.result;
@@ -69,7 +74,7 @@ export class WaitingCall<Result> {
     this.#onFailure?.();
   }
 
-  /** False if it was over before. */
+  /** Ends the call. False if the call was over before. */
   #end(): boolean {
     if (this.isOver) return false;
     this.isOver = true;

@@ -1,9 +1,10 @@
 /**
  * `queue.clear`: deletes all waiting, delayed or dead jobs, or those of one group, a page at a time.
  *
- * It must work on a full node, where it is needed most. Such a node compacts its history early, so the pages are not
- * read at one revision. It refuses new data, so the transactions only delete. No value is read, because for HTTP
- * requests this code runs in a node. The exception is a group that has lost its head, and has jobs left: it is advanced.
+ * Clearing must work on a full node, where it is needed most. Such a node compacts its history early, so the pages are
+ * not read at one revision. The node refuses new data, so the transactions only delete. No value is read, because for
+ * HTTP requests this code runs in a node. The exception is a group that has lost its head, and has jobs left: it is
+ * advanced.
  */
 import { ClientError, invalidArgument, partlyDone } from '../../../base/errors.js';
 import { throwFirstError } from '../../../kv/many.js';
@@ -64,7 +65,7 @@ export async function clearJobs(call: QueueCall, state: ClearState, group?: stri
     }
   };
   try {
-    // First, or the deletion of each head would advance its group.
+    // The parked jobs go first, or the deletion of each head would advance its group.
     if (state === 'waiting') await clearPages('parked');
     await clearPages(state);
     return cleared;
@@ -90,7 +91,10 @@ async function pageOf(
   }
 }
 
-/** False, and nothing is deleted, if a worker has taken one of them, or one has otherwise left the state. */
+/**
+ * Deletes the jobs. False, and nothing is deleted, if a worker has taken one of the jobs, or a job has otherwise left
+ * the state.
+ */
 async function deleteJobs(
   { deps: { kv }, deadline }: QueueCall,
   state: Kind,
@@ -122,7 +126,7 @@ function deletedKeys(keys: JobKeys, state: Kind): string[] {
 }
 
 function sizeOf(keys: JobKeys, state: Kind): Size {
-  // One is for the `order` key.
+  // The further operation is for the `order` key.
   const operations = deletedKeys(keys, state).length + 1;
   return { operations, characters: 2 * operations * keys.uncounted.length };
 }

@@ -4,8 +4,9 @@
  *
  * A letter returns to its old place. In a group, it is added again at the end instead, under a new name.
  *
- * A letter keeps its id until a new job is added with that id. It then gets a generated one, because whoever deletes or
- * finishes a job also deletes the pointer of its id. It keeps its position, and so its order among the other letters.
+ * A letter keeps its id until a new job is added with that id. The letter then gets a generated id, because whoever
+ * deletes or finishes a job also deletes the pointer of its id. The letter keeps its position, and so its order among
+ * the other letters.
  */
 import { keyAfter } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -34,19 +35,19 @@ interface StoredLetter extends Letter {
 
 /** The options of a queue's `deleteDeadLetters`. */
 export interface DeleteDeadLettersOptions extends CallOptions {
-  /** Only those that failed at least this long ago. Those without `failedAtMs` then stay. */
+  /** Deletes only the letters that failed at least this long ago. Letters without `failedAtMs` then stay. */
   readonly olderThan?: Duration | undefined;
 }
 
 const deleteNames: ReadonlySet<string> = new Set(['olderThan', 'signal', 'timeoutMs']);
 /** The keys that a dead letter can have beside `dead`. */
 const movedKinds = ['options', 'job', 'mark', 'oversized'] as const;
-/** How many letters a call for all of them has in memory. */
+/** How many letters a call that retries or deletes all letters has in memory. */
 const PAGE_LETTERS = 126;
 
 /** A job that is no longer retried, because it ran out of attempts or was buried. */
 export class DeadLetter<T = unknown> {
-  /** The id that `add` returned, or a generated one if a new job has taken that over. */
+  /** The id that `add` returned, or a generated id if a new job has taken over the first id. */
   readonly id: string;
   /** What was passed to `add`. */
   readonly value: T;
@@ -71,12 +72,12 @@ export class DeadLetter<T = unknown> {
     return this.#letter.failedAtMs;
   }
 
-  /** The stack of that error, if it had one and there was room. */
+  /** The stack of the last attempt's error, if the error had a stack and there was room. */
   get stack(): string | undefined {
     return this.#letter.stack;
   }
 
-  /** The id that it had until a new job was added with that id. */
+  /** The id that the letter had until a new job was added with that id. */
   get formerId(): string | undefined {
     return this.#letter.formerId;
   }
@@ -93,7 +94,7 @@ export class DeadLetter<T = unknown> {
     );
   }
 
-  /** Also finds the letter if it has got another id since it was read. */
+  /** Runs an action on the letter, even if the letter has got another id since it was read. */
   async #apply(options: CallOptions, action: typeof retry): Promise<void> {
     checkCallOptions(options);
     const { deps, prefix } = this.#queue;
@@ -188,7 +189,7 @@ export function deletingLetters(options: DeleteDeadLettersOptions): (call: Queue
   };
 }
 
-/** Leaves the letters that are written after it began, so it ends even if all jobs fail again. */
+/** Skips the letters that are written after the call began, so the call ends even if all jobs fail again. */
 async function changeAll(
   { deps: { kv }, prefix, deadline }: QueueCall<QueueStore>,
   verb: string,
@@ -236,7 +237,7 @@ function lettersIn(rows: readonly KeyValue[], prefix: string): StoredLetter[] {
   });
 }
 
-/** False, and nothing is written, if one of the letters is gone, or with `isExact` if its job has died again. */
+/** False, and nothing is written, if one of the letters is gone, or with `isExact` if a letter's job has died again. */
 async function change(
   kv: QueueStore['kv'],
   letters: readonly StoredLetter[],

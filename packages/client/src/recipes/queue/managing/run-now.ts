@@ -3,8 +3,8 @@
  *
  * Deleting the mark that delays the job is not enough. Its key sorts by the time when it was due, so in a busy queue it
  * would still wait until then. So the job is rewritten under the name of a job that is due now, and the key `ids/ID`
- * keeps its id valid. A job in a backoff or a group keeps its name and position. So does one that cannot be rewritten, because it
- * fills a request or there is no room.
+ * keeps its id valid. A job in a backoff or a group keeps its name and position. So does a job that cannot be
+ * rewritten, because it fills a request or there is no room.
  */
 import { wallMs } from '../../recipe.js';
 import { findCurrentJob } from '../adding/chains.js';
@@ -29,7 +29,7 @@ export async function runJobNow(call: QueueCall, id: string, position?: string):
     const [job, options, tries] = await deps.kv.getMany(wanted, { revision, ...deadline.step() });
     if (job === undefined) return false;
     const txn = deps.kv.txn();
-    // The delay may have ended since, and the mark be that of a worker.
+    // The delay may have ended since, and the mark may now belong to a worker.
     txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0).delete(keys.mark);
     const moved =
       mayMove && (tries ?? keys.group) === undefined ? keysDueNow(call, keys, mark.expiresAtMs, revision) : undefined;

@@ -2,10 +2,11 @@
  * Looks up a job by its id, and removes it. A worker could take the job between the check and the deletion, so the
  * deletion is a compare-and-swap on the key `tries`, which each take writes.
  *
- * Removing a job that a worker holds *cancels* it. The job and the keys of its id are deleted, so the id is free at once.
- * Its mark is written again, with the same value and lease: that fences the worker's ending, also in 0.7.0, and keeps the
- * job visible until the handler has ended. In a group, `tries` is written with it, so that the job still counts as held
- * and the group waits. The worker then deletes both, and advances the group (`endings.ts`); or else a repair does.
+ * Removing a job that a worker holds *cancels* it. The job and the keys of its id are deleted, so the id is free at
+ * once. Its mark is written again, with the same value and lease: that fences the worker's ending, also in 0.7.0, and
+ * keeps the job visible until the handler has ended. In a group, `tries` is written with it, so that the job still
+ * counts as held and the group waits. The worker then deletes both, and advances the group (`endings.ts`); or else a
+ * repair does.
  */
 import { ClientError } from '../../../base/errors.js';
 import type { KeyValue } from '../../../base/key-value.js';
@@ -19,7 +20,7 @@ import type { QueueStore } from '../reading/queue-store.js';
 /** A job or dead letter as it was read. */
 export interface StoredJob {
   readonly keys: JobKeys;
-  /** A worker that takes the job changes it. */
+  /** The modRevision of `tries`. A worker that takes the job changes it. */
   readonly triesRevision: number;
   readonly isHeld: boolean;
 }
@@ -31,14 +32,16 @@ export type Removal = 'removed' | 'partly' | 'held' | 'missing';
 export interface Which {
   /** Only the job at this position; see {@link checkPosition}. */
   readonly position?: string | undefined;
-  /** Also one that a worker holds. */
+  /** Also removes a job that a worker holds. */
   readonly force?: boolean | undefined;
 }
 
-/** For callers that ask for the result just after the cancel, as between two requests over HTTP. */
+/**
+ * The notice of a cancel stays for callers that ask for the result just afterwards, as between two requests over HTTP.
+ */
 const CANCEL_NOTICE_TTL = '5m';
 
-/** The keys that a job with this id has if it exists. Undefined if none can. */
+/** The keys that a job with this id has if it exists. Undefined if no job can have this id. */
 export async function findJob(
   { deps, prefix, deadline }: QueueCall<QueueStore>,
   id: string,
@@ -61,17 +64,20 @@ export function checkPosition(keys: JobKeys | undefined, position: string | unde
   throw new ClientError('CONDITION_FAILED', 'the job has changed or is gone, so nothing was done');
 }
 
-/** Only a worker that takes the job writes both keys at once. */
+/** Only a worker that takes the job writes `mark` and `tries` at once. */
 export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined): boolean {
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
-/** Whether it is the mark of a cancelled job. The only other mark that is written twice is that of a delay, which has no token. */
+/**
+ * Whether this is the mark of a cancelled job. The only other mark that is written twice is a delay's, which has no
+ * token.
+ */
 export function isCancelled(mark: KeyValue | undefined): boolean {
   return mark !== undefined && mark.version > 1 && /^\d+\.\d/.test(mark.text());
 }
 
-/** Leaves the jobs that replace it; see `removeJob` in `chains.ts`. */
+/** Removes one job, but not the jobs that replace it; see `removeJob` in `chains.ts`. */
 export async function removeOneJob(call: QueueCall, id: string, which: Which): Promise<Removal> {
   const { deadline } = call;
   const { kv } = call.deps;

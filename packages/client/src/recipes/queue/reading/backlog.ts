@@ -1,10 +1,10 @@
 /**
  * The age of a queue's oldest waiting job, and the summary of a queue that has it. The dashboard uses this file, too.
  *
- * Jobs without a group are sorted by age within each priority. Those of groups are not: a new head moves behind newer
+ * Jobs without a group are sorted by age within each priority. Jobs in groups are not: a new head moves behind newer
  * jobs, and the rest are parked by group. An index by age would be wrong beside workers of 0.7.0, so the keys under
- * `groups` are read. Each names the group's oldest job, and so tells its age. Only a group whose head is older than every
- * waiting job found so far needs further reads.
+ * `groups` are read. Each names the group's oldest job, and so tells its age. Only a group whose head is older than
+ * every waiting job found so far needs further reads.
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { wallMs } from '../../recipe.js';
@@ -16,7 +16,7 @@ import type { QueueStore } from './queue-store.js';
 
 /** What one bounded read has found. */
 export interface Backlog {
-  /** Of the jobs without a group, and of the groups that were read. 0 if none is waiting. */
+  /** The age of the oldest waiting job without a group, or in a group that was read. 0 if no job is waiting. */
   readonly oldestWaitingMs: number;
   /** Where the next read continues. Empty unless groups are left, which may have older jobs. */
   readonly next: string;
@@ -29,7 +29,7 @@ interface Part {
   readonly group?: string | undefined;
 }
 
-/** The name of a group's first job, and when that was added. */
+/** The name of a group's first job, and when that job was added. */
 type Head = { readonly head: string; readonly addedMs: number };
 
 /** A bounded read ends with the page of groups that reaches one of these two limits. */
@@ -50,7 +50,7 @@ export async function readSummary(call: QueueCall<QueueStore>, group?: string, r
   return { ...counts, oldestWaitingMs: ageMs, ...(next !== '' && { oldestWaitingIsPartial: true }), paused };
 }
 
-/** Reads all groups. */
+/** Finds the age of the oldest waiting job by reading all groups. */
 export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
   let [ageMs, from] = [0, ''];
   do {
@@ -89,7 +89,7 @@ export async function boundedOldestWaiting(
   return { oldestWaitingMs: nowMs - oldestMs, next };
 }
 
-/** When the oldest of these heads that is waiting was added. */
+/** The time at which the oldest waiting job among these heads was added. */
 async function oldestFreeHeadMs(call: QueueCall<QueueStore>, revision: number, search: JobSearch, heads: Head[]) {
   const keys = heads.map(({ head }) => queueKey(call.prefix, 'marks', head));
   const marks = await call.deps.kv.getMany(keys, { revision, ...call.deadline.step() });
@@ -102,7 +102,10 @@ async function oldestFreeHeadMs(call: QueueCall<QueueStore>, revision: number, s
   return undefined;
 }
 
-/** Without `to`, the range has no end. Strings sort unlike keys from U+D800 on, so a name with such a character is in no range. */
+/**
+ * Without `to`, the range has no end. Strings sort unlike keys from U+D800 on, so a name with such a character is in no
+ * range.
+ */
 function isBetween(name: string, from: string, to = name): boolean {
   return from <= name && name <= to && !/[\ud800-\uffff]/.test(name);
 }

@@ -6,13 +6,13 @@ import { endedWithout } from './results.js';
 
 export interface Ending {
   readonly state: 'done' | 'cancelled';
-  /** As JSON. Empty if the job has returned nothing. */
+  /** The result as JSON. Empty if the job has returned nothing. */
   readonly result?: string;
   /** Why the job has no result. */
   readonly error?: string;
 }
 
-/** Call it after a read that has not found the job, so that a job that ends meanwhile is not missed. */
+/** Call this after a read that has not found the job, so that a job that ends meanwhile is not missed. */
 export async function readEnding(call: QueueCall<QueueStore>, id: string): Promise<Ending | undefined> {
   const { deps, prefix, deadline } = call;
   const [result, notice] = await deps.kv.getMany([resultOf(prefix, id), noticeOf(prefix, id)], deadline.step());

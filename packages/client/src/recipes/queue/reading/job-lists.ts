@@ -1,13 +1,14 @@
 /**
  * The read-only calls of a queue: `counts`, `get` and `list`.
  *
- * No key stores a job's state. It follows from several keys: for example, a job whose mark has a lease is active, and
- * one whose mark has a ttl is delayed. So each call reads them as one snapshot, at one revision.
+ * No key stores a job's state. It follows from several keys: for example, a job whose mark has a lease is active, and a
+ * job whose mark has a ttl is delayed. So each call reads them as one snapshot, at one revision.
  *
- * The pages of a list have different revisions, because a cursor never expires. Waiting jobs are listed in three passes:
- * those under `jobs`, the parked ones, and the heads of the groups that have advanced since the first page. A parked job
- * that became a head may have escaped the first two passes. But it stays the head for as long as it waits, so the third
- * pass finds it. Each pass leaves out the keys that were created after the first page, so producers cannot prolong it.
+ * The pages of a list have different revisions, because a cursor never expires. Waiting jobs are listed in three
+ * passes: those under `jobs`, the parked ones, and the heads of the groups that have advanced since the first page. A
+ * parked job that became a head may have escaped the first two passes. But it stays the head for as long as it waits,
+ * so the third pass finds it. Each pass leaves out the keys that were created after the first page, so producers cannot
+ * prolong the list.
  */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions, shownOption } from '../../../base/call-options-check.js';
@@ -37,11 +38,11 @@ import { letterOf } from '../formats/stored-values.js';
 
 /** How many jobs a queue has in each state. */
 export interface QueueCounts {
-  /** Available to workers, or behind an earlier job of their group. */
+  /** The jobs that are available to workers, or behind an earlier job of their group. */
   readonly waiting: number;
-  /** Waiting for their delay to end, or for their next attempt. */
+  /** The jobs that wait for their delay to end, or for their next attempt. */
   readonly delayed: number;
-  /** Held by a worker, also if they are cancelled and have not stopped yet. */
+  /** The jobs that a worker holds, including cancelled jobs that have not stopped yet. */
   readonly active: number;
   /** Dead letters. */
   readonly dead: number;
@@ -54,15 +55,18 @@ export type JobState = keyof QueueCounts;
 export interface JobInfo<T = unknown> {
   /** The id that `add` returned. */
   readonly id: string;
-  /** Its state when it was read. */
+  /** The job's state when it was read. */
   readonly state: JobState;
   /** What was passed to `add`. */
   readonly value: T;
   /** The `group` that `add` was given, if any. */
   readonly group?: string;
-  /** From 0 to 9; higher ones come first. */
+  /** From 0 to 9. Jobs with a higher priority come first. */
   readonly priority: number;
-  /** When a delayed job becomes available, or when any other first did. Missing if its key was written by hand. */
+  /**
+   * When a delayed job becomes available, or when any other job first became available. Missing if the job's key was
+   * written by hand.
+   */
   readonly dueAtMs?: number;
   /** The attempts so far, including one that is running. Missing for a dead letter, and for a cancelled job. */
   readonly attemptsMade?: number;
@@ -70,30 +74,33 @@ export interface JobInfo<T = unknown> {
   readonly attempts?: number;
   /** The job's own option in milliseconds, if `add` was given one. */
   readonly backoff?: number;
-  /** Of a dead letter, or of a job in a backoff if there was room: why the last attempt failed. */
+  /** Why the last attempt failed. A dead letter has this field, and so does a job in a backoff if there was room. */
   readonly error?: string;
-  /** When that was. Can be missing. */
+  /** When the last attempt failed. Can be missing. */
   readonly failedAtMs?: number;
-  /** The stack of that error, if it had one and there was room. */
+  /** The stack of the last attempt's error, if the error had a stack and there was room. */
   readonly stack?: string;
-  /** Of a dead letter: the id that it had until a new job was added with that id. */
+  /** The id that a dead letter had until a new job was added with that id. */
   readonly formerId?: string;
-  /** Of an active job: the process that runs it. Missing for a worker of 0.7.0. */
+  /** The process that runs an active job. Missing for a worker of 0.7.0. */
   readonly worker?: JobWorker;
-  /** When that worker took the job, by its clock. */
+  /** When the worker took an active job, by the worker's clock. */
   readonly startedAtMs?: number;
   /**
-   * Of an active job that was removed with `force`, until its handler has ended. Only `list` shows such a job. Its `value`
-   * is undefined once the history from before the removal is compacted.
+   * True for an active job that was removed with `force`, until its handler has ended. Only `list` shows such a job.
+   * Its `value` is undefined once the history from before the removal is compacted.
    */
   readonly cancelled?: true;
-  /** Of an active job: what it last passed to `job.progress`. */
+  /** What an active job last passed to `job.progress`. */
   readonly progress?: unknown;
 }
 
 /** The options of a queue's `counts` and `clear`. */
 export interface JobGroupOptions extends CallOptions {
-  /** Only the jobs of this group. To find its dead letters, the keys of all dead letters are read. */
+  /**
+   * Limits the call to the jobs of this group. To find the group's dead letters, the call reads the keys of all dead
+   * letters.
+   */
   readonly group?: string | undefined;
 }
 
@@ -102,17 +109,24 @@ export interface JobListOptions extends JobGroupOptions {
   /** The most jobs in the page, up to 1,000. Default 100. */
   readonly limit?: number | undefined;
   /**
-   * The cursor of the page before. It never expires. A job that waits from the first page to the last is listed, and can be
-   * listed twice if its group advances meanwhile. Waiting and delayed jobs that are added after the first page can be missing.
+   * The cursor of the page before. A cursor never expires. A job that waits from the first page to the last is listed,
+   * and can be listed twice if its group advances meanwhile. Waiting and delayed jobs that are added after the first
+   * page can be missing.
    */
   readonly cursor?: string | undefined;
 }
 
 /** The result of a queue's `list`. */
 export interface JobPage<T = unknown> {
-  /** In the order of delivery; active jobs by their start. Jobs that wait behind another of their group come last, sorted by group. */
+  /**
+   * The jobs in the order of delivery, or active jobs by their start. Jobs that wait behind another job of their group
+   * come last, sorted by group.
+   */
   readonly jobs: readonly JobInfo<T>[];
-  /** Pass it to `list` for the next page. Undefined on the last. A page with a cursor can have fewer jobs than `limit`. */
+  /**
+   * The cursor to pass to `list` for the next page. Undefined on the last page. A page with a cursor can have fewer
+   * jobs than `limit`.
+   */
   readonly cursor: string | undefined;
 }
 
@@ -125,7 +139,10 @@ type ToValue<T> = (json: string, keys: JobKeys) => T;
 export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satisfies readonly JobState[];
 const groupNames: ReadonlySet<string> = new Set(['group', 'signal', 'timeoutMs']);
 const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', ...groupNames]);
-/** `NAME/REVISION`, with the revision of the first page, or `GROUP/REVISION/heads` in the third pass. In 0.7.0 it is a name. */
+/**
+ * A cursor is `NAME/REVISION`, with the revision of the first page, or `GROUP/REVISION/heads` in the third pass. A
+ * cursor of 0.7.0 is only a name.
+ */
 const cursorParts = /^([^/]*)(?:\/(\d{1,16})(\/heads)?)?$/;
 /** How many jobs a page with a limit on its size reads at once. */
 const SIZED_JOBS_AT_ONCE = 4;
@@ -260,7 +277,10 @@ export async function searchAt(call: QueueCall<QueueStore>, revision: number, gr
   return new JobSearch(readerAt(call, revision), prefix, { group, head, began });
 }
 
-/** A list waits until its expired keys are deleted. That matters for marks, but results expire all the time. */
+/**
+ * The current revision, from a list of `marks`. A list waits until its expired keys are deleted. That wait matters for
+ * marks, but a list of the whole queue would also wait for results, which expire all the time.
+ */
 export async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStore>): Promise<number> {
   const any = deps.kv.list({ prefix: queueKey(prefix, 'marks'), limit: 1, keysOnly: true, ...deadline.step() });
   await any.toArray();
@@ -298,7 +318,10 @@ function ifCode<Fallback>(code: string, fallback: Fallback) {
   return (error: Error & { readonly code?: unknown }) => (error.code === code ? fallback : Promise.reject(error));
 }
 
-/** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
+/**
+ * Each `active` key names the jobs that a worker took together. The worker still holds each job whose mark has that
+ * key's name as its value.
+ */
 async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number, group?: string) {
   const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
   const taken = claims.flatMap((row) => {
@@ -363,7 +386,7 @@ async function infoOf<T>(
   return info;
 }
 
-/** A key as it was before another one was written. Undefined if that is compacted. */
+/** A key as it was before the key `written` was written. Undefined if that revision is compacted. */
 function rowBefore({ deps, deadline }: QueueCall<QueueStore>, key: string, written: KeyValue | undefined) {
   const revision = (written?.modRevision ?? 1) - 1;
   return deps.kv.get(key, { revision, ...deadline.step() }).catch(ifCode('COMPACTED', undefined));

@@ -1,8 +1,9 @@
 /**
  * Finds a page of waiting, delayed or dead jobs without scanning the whole queue. The dashboard uses this file, too.
  *
- * A waiting job is a key under `jobs` without one under `marks`, and there is no index of those. So the two ranges are
- * compared page by page, and a long run of marked jobs is skipped by a binary search over the counts of both.
+ * A waiting job is a key under `jobs` without a key under `marks`, and there is no index of such jobs. So the two
+ * ranges are compared page by page, and a long run of marked jobs is skipped by a binary search over the counts of
+ * both.
  *
  * A search in one group reads the same folders, but only the part of each that can belong to the group.
  */
@@ -30,25 +31,25 @@ export interface KeyRange {
 export interface KeyReader {
   /** @param limit 0: all */
   list(range: KeyRange, limit: number): Promise<readonly (Omit<Found, 'name'> & { readonly key: string })[]>;
-  /** Leaves out the marks of cancelled jobs, because those have no job. */
+  /** Leaves out the marks of cancelled jobs, because those marks have no job. */
   count(range: KeyRange): Promise<number>;
 }
 
 export interface Found {
   readonly name: string;
-  /** Of a delayed job: when its mark expires. */
+  /** When the mark of a delayed job expires. */
   readonly expiresAtMs?: number | undefined;
-  /** Of the key by which it was found: the job, its mark or its dead letter. */
+  /** The modRevision of the key by which the job was found: the job, its mark or its dead letter. */
   readonly modRevision?: number | undefined;
   readonly createRevision?: number | undefined;
-  /** Of a group's key: the name of the group's first job. */
+  /** The name of a group's first job, if the row is the group's key. */
   readonly head?: string | undefined;
 }
 
 /** Which jobs a search finds. */
 export interface Scope {
   readonly group?: string | undefined;
-  /** The name of that group's first job, if it has one. */
+  /** The name of the group's first job, if the group has jobs. */
   readonly head?: string | undefined;
   /** Jobs whose key was written after this revision are left out. */
   readonly began?: number | undefined;
@@ -56,7 +57,7 @@ export interface Scope {
 
 const PAGE_ROWS_MIN = 32;
 const PAGE_ROWS_MAX = 1_000;
-/** After this many marked jobs in a row, counting finds the next free one sooner than listing. */
+/** After this many marked jobs in a row, counting finds the next free job sooner than listing. */
 const MARKED_MAX = 4_000;
 
 /** All methods find jobs in the order of delivery, from the name `from` on, and before the name `to`. */
@@ -119,7 +120,10 @@ export class JobSearch {
     return this.#first('groups', limit, from, (row) => (row.createRevision ?? 0) <= began && !this.#isOld(row));
   }
 
-  /** Looks at the first waiting job of each priority. 0 if none is waiting. Groups can have older jobs: see `backlog.ts`. */
+  /**
+   * Looks at the first waiting job of each priority. 0 if none is waiting. Groups can have older jobs: see
+   * `backlog.ts`.
+   */
   async oldestWaitingMs(nowMs: number): Promise<number> {
     let ageMs = 0;
     for (let from = ''; from < timeName(nowMs);) {
@@ -165,7 +169,9 @@ export class JobSearch {
     return { rows, next: next === from ? undefined : next };
   }
 
-  /** A binary search for a name shortly before the next free job. A range without one has as many marks as jobs. */
+  /**
+   * A binary search for a name shortly before the next free job. A range without a free job has as many marks as jobs.
+   */
   async #skipMarked(from: string, to: string | undefined): Promise<string | undefined> {
     const before = async (end: string | undefined): Promise<{ jobs: number; hasFree: boolean }> => {
       if (end !== undefined && end <= from) return { jobs: 0, hasFree: false };

@@ -18,7 +18,7 @@ export interface QueueSearch {
   readonly isFlat: (prefix: Uint8Array) => Promise<boolean>;
 }
 
-/** In a folder that cannot be skipped. */
+/** The size of a page in a folder that cannot be skipped. */
 const LARGE_PAGE_KEYS = 1_000;
 const SLASH = 0x2f;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -27,7 +27,8 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 export async function* searchQueues({ folder, pageKeys, list, isFlat }: QueueSearch): AsyncGenerator<string[]> {
   let start: Uint8Array | undefined = folder;
   let limit = pageKeys;
-  // To ask again after each page would read all of their keys each time.
+  // The folders that are known to have a nested queue. To ask again after each page would read all their keys each
+  // time.
   const nested = new Set<string>();
   while (start !== undefined) {
     const keys: readonly Uint8Array[] = await list(start, limit);

@@ -21,7 +21,7 @@ export interface QueueStore {
       commit(options: CallOptions): Promise<{ readonly succeeded: boolean }>;
     };
   };
-  /** Leaves out the keys with a further slash. */
+  /** Counts keys, but leaves out the keys with a further slash. */
   readonly countShallow: (options: { readonly prefix: string; readonly revision: number }) => Promise<number>;
   readonly clock: Pick<ClientClock, 'nowMs' | 'wallMs'>;
 }

@@ -25,15 +25,18 @@ import { type QueueCall, queuePrefix } from '../formats/queue-prefix.js';
 import { findJob } from '../managing/stored-jobs.js';
 import { jsonOrText, letterOf } from '../formats/stored-values.js';
 
-/** Enough to wait for a job. */
+/** What a caller needs to wait for a job. */
 export interface WaiterDeps extends RecipeDeps {
-  /** Resolves with the revision of the key's first change after this one. Rejects when the signal aborts. */
+  /** Resolves with the revision of the key's first change after `revision`. Rejects when the signal aborts. */
   readonly nextChange: (key: string, revision: number, signal: AbortSignal) => Promise<number>;
 }
 
 /** The keys of an id at one revision. */
 interface Look extends Record<'dead' | 'result' | 'notice' | 'progress', KeyValue | undefined> {
-  /** Not its value, which thousands of callers would keep in memory while they wait. */
+  /**
+   * The job's key and size. Its value is left out, because thousands of callers would keep it in memory while they
+   * wait.
+   */
   readonly job: { readonly key: string; readonly bytes: number } | undefined;
   readonly revision: number;
   readonly keys: JobKeys | undefined;
@@ -41,9 +44,11 @@ interface Look extends Record<'dead' | 'result' | 'notice' | 'progress', KeyValu
 
 /** The dead letter of a larger job may leave its key under `jobs` in place (`job.ts`), so `dead` is watched, too. */
 const LARGE_JOB_BYTES = 128 * 1024;
-/** A smaller job stays there only beside a reason of hundreds of KiB. That is noticed after this time. */
+/**
+ * A smaller job stays under `jobs` only beside a reason of hundreds of KiB. A caller notices that case after this time.
+ */
 const LOOK_EVERY_MS = 60_000;
-/** Reading such a job at each step of its progress costs less than counting it. */
+/** Reading a job of up to this size at each step of its progress costs less than counting it. */
 const TINY_JOB_BYTES = 256;
 const RETRY_MS = 1_000;
 
@@ -67,7 +72,7 @@ export async function waitForResult(deps: WaiterDeps, name: string, id: string, 
   throw new ClientError('JOB_NOT_FOUND', message, { field: 'id' });
 }
 
-/** Yields the progress whenever it differs from the last, until the job has ended. */
+/** Yields the progress whenever it differs from the last value, until the job has ended. */
 export function followProgress<Value>(
   deps: WaiterDeps,
   name: string,
@@ -98,7 +103,8 @@ export function followProgress<Value>(
     return undefined;
   }
   const values = follow();
-  // A generator runs these only after an open `next()`, which can wait for hours. `Readable.from` ends it with `throw`.
+  // A generator runs `return` and `throw` only after an open `next()`, which can wait for hours. `Readable.from` ends
+  // it with `throw`.
   for (const method of ['return', 'throw'] as const) {
     const end = values[method].bind(values);
     values[method] = (value: Parameters<typeof end>[0]) => {
@@ -110,7 +116,9 @@ export function followProgress<Value>(
   return values;
 }
 
-/** Yields now and after each change. The last look has no job, or a dead letter. Goes on after an outage or a restore. */
+/**
+ * Yields now and after each change. The last look has no job, or a dead letter. Goes on after an outage or a restore.
+ */
 async function* looksAt(
   deps: WaiterDeps,
   name: string,
@@ -201,7 +209,7 @@ async function lookAt(
   return { revision, keys, job, dead, progress, result: ifNew(result), notice: ifNew(notice) };
 }
 
-/** Any small key that exists tells it. Unlike lists, the reads of many callers share requests. */
+/** Any small key that exists tells the current revision. Unlike lists, the reads of many callers share requests. */
 async function currentRevision(call: QueueCall<WaiterDeps>, id: string): Promise<number> {
   const { deps, prefix, deadline } = call;
   const { order, mark } = keysOf(prefix, id);
@@ -210,7 +218,10 @@ async function currentRevision(call: QueueCall<WaiterDeps>, id: string): Promise
   return rows.find(Boolean)?.revision ?? revisionOf(call);
 }
 
-/** Undefined if the key `dead` was found, or the call's time is over. */
+/**
+ * The revision of the first change to one of the keys. Undefined if the key `dead` was found, or the call's time is
+ * over.
+ */
 async function firstChange(
   { deps, deadline }: QueueCall<WaiterDeps>,
   keys: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * The time by a node's clock, which decides when the tick of a repeating job is due. If workers went by their own clocks,
- * one that is a day ahead would move the next tick to tomorrow, and would fire again after each repair.
+ * The time by a node's clock, which decides when the tick of a repeating job is due. If workers went by their own
+ * clocks, a worker that is a day ahead would move the next tick to tomorrow, and would fire again after each repair.
  *
  * No answer carries a node's time, but a list says when a key expires by that clock. So the client writes a key with a
  * ttl, and lists it. The key is one that a full node still accepts. The client keeps the difference to its own clock,
@@ -17,21 +17,21 @@ import { jobsOfTestNodes } from '../running/test-jobs.js';
 interface Reading {
   /** How far the node's clock is ahead of the client's. */
   readonly offsetMs: number;
-  /** The client's wall clock minus its monotonic one. It changes when the wall clock is set. */
+  /** The client's wall clock minus its monotonic one. The difference changes when the wall clock is set. */
   readonly originMs: number;
-  /** By the clock of the keep-alives, which stands still on a test node. */
+  /** When the reading expires, by the clock of the keep-alives, which stands still on a test node. */
   readonly validUntilMs: number;
 }
 
 /** Clocks that differ by no more than this count as equal. */
 export const SAME_TIME_MS = 1_000;
-/** While the clocks differ, the node's may be the wrong one, so its correction must be noticed soon. */
+/** While the clocks differ, the node's clock may be the wrong one, so its correction must be noticed soon. */
 const DIFFERENCE_VALID_MS = 20_000;
 const LISTS_MAX = 4;
 /** The key needs no deletion. Its expiry does no harm, because the lists read the revision of the write. */
 const TTL_MS = 1;
 
-/** By the `owner` of a client. */
+/** The last reading of each client, by its `owner`. */
 const readings = new WeakMap<object, Reading>();
 
 /** The node's time in milliseconds since 1970, or undefined if {@link readNodeTime} must ask for it. */

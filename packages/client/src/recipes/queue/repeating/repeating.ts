@@ -20,7 +20,9 @@ import { repeatOf, type StoredRepeat } from '../formats/stored-values.js';
 export type RepeatOptions = Schedule &
   JobOptions &
   CallOptions & {
-    /** With `'skip'`, a tick adds nothing while the last one's job is waiting, delayed or active. Default: `'allow'`. */
+    /**
+     * With `'skip'`, a tick adds nothing while the last tick's job is waiting, delayed or active. Default: `'allow'`.
+     */
     readonly overlap?: 'allow' | 'skip' | undefined;
   };
 
@@ -32,7 +34,7 @@ export type RepeatingJob<T = unknown> = Schedule<number> &
     readonly backoff?: number | undefined;
     /** Missing for the default. */
     readonly overlap?: 'skip';
-    /** The next tick, in milliseconds since 1970. It is in the past if no worker has run since then. */
+    /** The next tick, in milliseconds since 1970. The tick is in the past if no worker has run since then. */
     readonly nextAtMs: number;
   };
 
@@ -65,7 +67,10 @@ export function newRepeat(json: string, options: RepeatOptions, nowMs: number): 
   return { ...schedule, ...own, nextAtMs: nextTick(schedule, nowMs), value };
 }
 
-/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one, unless it is too far ahead. Resolves with that tick. */
+/**
+ * Stores a repeating job, and resolves with its next tick. If the schedule is the same, the stored tick stays, so that
+ * a restart neither skips nor repeats a tick. Only a tick that is too far ahead is replaced.
+ */
 export async function storeRepeat(call: QueueCall, name: string, wanted: StoredRepeat): Promise<number> {
   const { deps, prefix, deadline } = call;
   const key = repeatKey(prefix, name);

@@ -16,9 +16,11 @@ export type Schedule<Time = Duration> =
       readonly timeZone?: undefined;
     }
   | {
-      /** Minute, hour, day of the month, month and day of the week, as in `'30 2 * * MON-FRI'`. Seconds may come first. */
+      /**
+       * Minute, hour, day of the month, month and day of the week, as in `'30 2 * * MON-FRI'`. Seconds may come first.
+       */
       readonly cron: string;
-      /** Such as `'Europe/Berlin'`. Default: `'UTC'`, whatever the machine uses. */
+      /** A time zone, such as `'Europe/Berlin'`. Default: `'UTC'`, whatever the machine uses. */
       readonly timeZone?: string | undefined;
       readonly every?: undefined;
     };
@@ -50,7 +52,8 @@ export function checkSchedule({ every, cron, timeZone }: Schedule): Schedule<num
 
 /**
  * The first tick after `nowMs`. Throws INVALID_ARGUMENT if there is none. A local time that summer time skips fires at
- * the end of the gap, and a repeated one the first time. Patterns with `*` or a step in the time of day keep their pace.
+ * the end of the gap, and a local time that occurs twice fires the first time. Patterns with `*` or a step in the time
+ * of day keep their pace.
  * @param lastMs an earlier tick, from which intervals count, so that late workers don't shift them
  */
 export function nextTick({ every, cron, timeZone = 'UTC' }: Schedule<number>, nowMs: number, lastMs = nowMs): number {
@@ -58,7 +61,7 @@ export function nextTick({ every, cron, timeZone = 'UTC' }: Schedule<number>, no
   checkTimeZone(timeZone);
   let next: Date | null;
   try {
-    // Without a function to run, it starts no timer.
+    // Without a function to run, `Cron` starts no timer.
     const pattern = new Cron(cron, {
       timezone: timeZone,
       mode: '5-or-6-parts',
@@ -79,7 +82,7 @@ export function nextTick({ every, cron, timeZone = 'UTC' }: Schedule<number>, no
 }
 
 /**
- * Whether a wrong clock has stored this tick: it lies beyond the second tick from now. The second one itself is right,
+ * Whether a wrong clock has stored this tick: it lies beyond the second tick from now. The second tick itself is right,
  * because a clock that is a little slow sees it just after the first has fired.
  */
 export function isTooFarAhead(schedule: Schedule<number>, tickMs: number, nowMs: number): boolean {

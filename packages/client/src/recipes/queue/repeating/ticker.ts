@@ -13,10 +13,10 @@
  * Standbys in the same client need not wait that long: when the winner stops, it tells them, and they compete again.
  *
  * A node's clock says when a tick is due (`node-time.ts`). A node with a wrong clock, or a worker of 0.7.0, which goes
- * by its own, can still store a tick that is too far ahead. Every scheduler checks each tick that it sees, and pulls such
- * a tick back, by the same compare-and-swap. A worker of 0.7.0 whose clock stays ahead then fires at once, and stores
- * another such tick. So only the first repair of a key is immediate. A later one waits until the new tick is due, which
- * allows one in an interval, however many schedulers run.
+ * by its own, can still store a tick that is too far ahead. Every scheduler checks each tick that it sees, and pulls
+ * such a tick back, by the same compare-and-swap. A worker of 0.7.0 whose clock stays ahead then fires at once, and
+ * stores another such tick. So only the first repair of a key is immediate. A later repair waits until the new tick is
+ * due, which allows one repair in each interval, however many schedulers run.
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../../base/bytes.js';
@@ -50,16 +50,22 @@ interface Tick {
   readonly storedAtMs: number;
 }
 
-/** Timers don't notice when a wall clock is set, or the machine is suspended. So a scheduler looks at the time this often. */
+/**
+ * Timers don't notice when a wall clock is set, or the machine is suspended. So a scheduler looks at the time this
+ * often.
+ */
 const LOOK_EVERY_MS = 20_000;
 /** Timers of Node.js end at once above 24 days. */
 const SLEEP_MS_MAX = 86_400_000;
 /** Checking a cron pattern can take a millisecond, so a round checks only this many ticks. */
 const CHECKS_AT_ONCE = 8;
 const TICKS_AT_ONCE = 32;
-/** A tick is overdue after this time, or half the shortest interval. Both end before the next tick, so none is missed. */
+/**
+ * A tick is overdue after this time, or half the shortest interval. Both times end before the next tick, so no tick is
+ * missed.
+ */
 const OVERDUE_MS = 500;
-/** How many ids that begin like those of ticks are read, to find one that is. */
+/** How many ids that begin like the ids of ticks are read, to find the id of a real tick. */
 const IDS_READ = 8;
 const tickTime = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/;
 
@@ -70,12 +76,14 @@ export class Ticker {
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #adder: TxnAdder;
-  /** The modRevision of each invalid key, so that it is reported once, and does not stop the others. */
+  /**
+   * The modRevision of each invalid key, so that the key is reported once, and does not stop the other repeating jobs.
+   */
   readonly #reported = new Map<string, number>();
   #roundSize = 1;
-  /** While it stands by: when it has lost its last round. */
+  /** When the ticker lost its last round. Undefined unless the ticker is a standby. */
   #lostAtMs: number | undefined = undefined;
-  /** Whether a winner has stopped since this round began, so that losing it is no reason to stand by. */
+  /** Whether a winner has stopped since this round began, so that losing the round is no reason to stand by. */
   #hasWinnerStopped = false;
   /** The node's time minus the monotonic clock, when all ticks were last checked. */
   #originMs = 0;
@@ -89,7 +97,7 @@ export class Ticker {
   }
 
   /**
-   * Ends only with an error, which is CANCELLED once the signal aborts. After any other, call it again.
+   * Ends only with an error, which is CANCELLED once the signal aborts. After any other error, call this again.
    * @param onIdle is called whenever no tick is due
    */
   async run(signal: AbortSignal, onIdle?: () => void): Promise<void> {
@@ -162,7 +170,7 @@ export class Ticker {
     this.#change.resolve();
   }
 
-  /** Resolves with the time until the next call is needed. Undefined: only after a change. */
+  /** Resolves with the time until the next call is needed. Undefined if no call is needed before a change. */
   async #addDue(table: Timetable, live: LiveKeys, deadline: Deadline): Promise<number | undefined> {
     if (live.history !== this.#deps.history() || table.first(1).length === 0) return undefined;
     const nowMs = knownNodeTime(this.#deps);
@@ -195,12 +203,12 @@ export class Ticker {
         .else()
         .get(row.key)
         .commit(deadline.step());
-      // So the ticks go on while the watch is behind.
+      // The table takes the row from the answer, so that the ticks go on while the watch is behind.
       if (table.get(key) === entry) table.set(key, succeeded ? results[1] : results[0]);
       if (succeeded && pullBackToMs !== undefined) warnOfClock(tick.name, tick.storedAtMs, pullBackToMs);
       return succeeded;
     };
-    // This stays after an error, so that a tick that always fails does not stop those behind it.
+    // This size stays after an error, so that a tick that always fails does not stop the ticks behind it.
     this.#roundSize = TICKS_AT_ONCE;
     this.#hasWinnerStopped = false;
     const wins = await Promise.all(ticks.map(add));
@@ -209,7 +217,7 @@ export class Ticker {
     return 0;
   }
 
-  /** Checks some of the ticks that have changed. Returns whether none is left. */
+  /** Checks some of the ticks that have changed. Returns whether all ticks are checked. */
   #planPullBacks(table: Timetable, nowMs: number): boolean {
     const originMs = nowMs - this.#deps.clock.nowMs();
     if (Math.abs(originMs - this.#originMs) > SAME_TIME_MS) {
@@ -235,7 +243,7 @@ export class Ticker {
     return Math.max(0, Math.ceil(Math.min(SLEEP_MS_MAX, ms)));
   }
 
-  /** Missed ticks become one job, with the time of the first. */
+  /** Missed ticks become one job, with the time of the first missed tick. */
   #tickOf({ row, pullBackToMs }: Entry, { prefix }: LiveKeys, nowMs: number): Tick {
     const name = unescapeName(row.keyText().slice(prefix.length));
     try {
@@ -265,7 +273,7 @@ function checkedRepeat(row: KeyValue): { readonly repeat: StoredRepeat; readonly
   return { repeat, schedule };
 }
 
-/** The tick that replaces the stored one. Undefined unless that is too far ahead. */
+/** The tick that replaces the stored tick. Undefined unless the stored tick is too far ahead. */
 function pulledBackTick({ row, dueAtMs }: Entry, nowMs: number): number | undefined {
   try {
     const { schedule } = checkedRepeat(row);
@@ -278,8 +286,9 @@ function pulledBackTick({ row, dueAtMs }: Entry, nowMs: number): number | undefi
 }
 
 /**
- * Whether the job of the last tick is waiting, delayed or active. It is found by its id, so it does not matter which
- * version has added it, or with which schedule. After a wrong clock, its time can be later than that of this tick.
+ * Whether the job of the last tick is waiting, delayed or active. The job is found by its id, so it does not matter
+ * which version has added it, or with which schedule. After a wrong clock, the job's time can be later than the time of
+ * this tick.
  */
 async function overlaps({ deps: { kv }, prefix, deadline }: QueueCall, { name, id }: Tick): Promise<boolean> {
   const [first, own] = [pointerOf(prefix, `${name}@`), pointerOf(prefix, id)];

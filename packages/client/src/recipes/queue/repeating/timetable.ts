@@ -1,7 +1,7 @@
 /**
  * A priority queue of the repeating jobs in a worker's memory, ordered by the time of their next run. With it,
- * `ticker.ts` finds those that are due without looking at all the others. It also knows which entries have changed,
- * so that the ticker checks each tick only once for a wrong clock.
+ * `ticker.ts` finds the due jobs without looking at all the others. The table also knows which entries have changed, so
+ * that the ticker checks each tick only once for a wrong clock.
  */
 import type { KeyValue } from '../../../base/key-value.js';
 import { repeatOf } from '../formats/stored-values.js';
@@ -9,10 +9,10 @@ import { repeatOf } from '../formats/stored-values.js';
 export interface Entry {
   readonly key: string;
   readonly row: KeyValue;
-  /** When the ticker must act: at the stored tick, or at the time for pulling that back. */
+  /** When the ticker must act: at the stored tick, or at the time for pulling that tick back. */
   readonly dueAtMs: number;
   readonly everyMs: number | undefined;
-  /** Only if the stored tick is too far ahead: the tick that replaces it. */
+  /** The tick that replaces the stored tick, if the stored tick is too far ahead. */
   readonly pullBackToMs?: number;
   /** Whether this or an earlier tick of the key was too far ahead. */
   readonly wasTooFar: boolean;
@@ -25,10 +25,16 @@ export class Timetable {
   readonly #short = new Map<number, number>();
   readonly #entries = new Map<string, Entry>();
   readonly #unchecked = new Set<string>();
-  /** The earliest is last, where an array is cheap to change. Undefined until it is needed, so a list is sorted once. */
+  /**
+   * The entries with the earliest last, where an array is cheap to change. Undefined until the order is needed, so that
+   * the rows of a list are sorted only once.
+   */
   #sorted: Entry[] | undefined = undefined;
 
-  /** The shortest time between two ticks of one entry, up to a second. A cron pattern has no shorter one. */
+  /**
+   * The shortest time between two ticks of one entry, up to a second. A cron pattern never ticks more often than each
+   * second.
+   */
   get everyMsMin(): number {
     return Math.min(SECOND_MS, ...this.#short.keys());
   }
@@ -93,7 +99,7 @@ export class Timetable {
 
 function entryOf(key: string, row: KeyValue, wasTooFar: boolean): Entry {
   const repeat = repeatOf(row.text());
-  // An invalid value is due at once, which reports it.
+  // An invalid value is due at once, so that the ticker reports it.
   return { key, row, dueAtMs: repeat?.nextAtMs ?? 0, everyMs: repeat?.every, wasTooFar };
 }
 

@@ -2,7 +2,7 @@
  * Reports how the attempts of a worker's jobs went, and releases their locks. `job.ts` decides what to write, and
  * `endings.ts` batches it. This file repeats a report during an outage, and shortens it if there is no room.
  *
- * It needs nothing of the code that takes jobs: a `Hold` is enough to end one.
+ * This file needs nothing of the code that takes jobs: a `Hold` is enough to end a job.
  */
 import { LOOK_KEY } from '@kvorum/protocol/internal/recipe-keys.js';
 import { isTransient, mayHaveHappened } from '../../../base/error-kinds.js';
@@ -28,7 +28,7 @@ export class Attempts {
   }
 
   /**
-   * Ends an attempt. While the servers are away, it tries again as long as the lease holds. Rejects with
+   * Ends an attempt. While the servers are away, the call tries again as long as the lease holds. Rejects with
    * CONDITION_FAILED if another worker has taken the job. A cancelled job only loses its lock.
    * @param change a function if it needs calls, such as {@link Attempts.ownOptions}
    */
@@ -72,7 +72,7 @@ export class Attempts {
     return this.end(hold, hold.undoing()).catch(() => undefined);
   }
 
-  /** Stores whether the attempt counts if this program dies. False if it no longer holds the job. */
+  /** Stores whether the attempt counts if this program dies. False if the worker no longer holds the job. */
   async record(hold: Hold, outcome: 'not begun' | 'begun' | 'spared'): Promise<boolean> {
     const { keys, claim } = hold;
     const { key, value } = hold.record(outcome);
@@ -93,7 +93,10 @@ export class Attempts {
     return hold.own ?? {};
   }
 
-  /** Without room, it leaves out what is optional. See "Full nodes" in `README.md`. */
+  /**
+   * Repeats a report that has failed. Without room, the report loses its optional parts. See "Full nodes" in
+   * `README.md`.
+   */
   async #sendAgain(hold: Hold, whole: Change, firstError: unknown): Promise<void> {
     const { prefix, lease } = hold.claim.shared;
     let doubt: unknown;

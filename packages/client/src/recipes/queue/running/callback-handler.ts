@@ -27,7 +27,7 @@ export function refusingCallbacks<Job>(given: (job: Job) => unknown, signal: Abo
       const result = refusal.signal.aborted ? undefined : given(job);
       if (typeof Object(result).then === 'function') return result;
     } catch (error) {
-      // Usually that `done` is not a function.
+      // The error usually says that `done` is not a function.
       cause = error;
     }
     refusal.abort(invalidArgument('run', MESSAGE, cause));

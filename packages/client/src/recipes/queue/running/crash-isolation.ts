@@ -2,7 +2,7 @@
  * Finds a poison job, one that crashes its process, without making dead letters of the jobs that ran beside it.
  *
  * With a `concurrency` above 1, a crash costs each running job an attempt. Nobody knows which job has caused it, and
- * usually none has. If the same jobs always ran together again, all would run out of attempts. So this class decides
+ * usually no job has. If the same jobs always ran together again, all would run out of attempts. So this class decides
  * when each job starts, and quarantines the *suspects*: jobs after their second crash, or with only one attempt left
  * after a crash.
  *
@@ -12,8 +12,8 @@
  * - No wait exceeds the queue's `timeout`, because jobs can take hours, or wait for each other to fill a batch. Jobs
  *   that wait take up the `concurrency`. Other `work` calls of the process are not held back.
  * - If a job has to start beside a last attempt after all, that attempt is *spared*: it does not count if the process
- *   dies. A job is spared only once, or one that crashes late would never become a dead letter. Afterwards it goes
- *   behind the other suspects.
+ *   dies. A job is spared only once, or a job that crashes late would never become a dead letter. Afterwards the job
+ *   goes behind the other suspects.
  */
 import { Deferred } from '../../../base/deferred.js';
 import type { Scheduled } from '../../../base/deps.js';
@@ -26,15 +26,15 @@ export class CrashIsolation {
   readonly #taker: Taker;
   readonly #patienceMs: number;
   readonly #attemptsMax: number;
-  /** The suspects that wait, each with the function that gives it its turn. */
+  /** The suspects that wait, each with the function that gives the suspect its turn. */
   readonly #line = new Map<Hold, () => void>();
-  /** The suspect that the line waits for. It has a timer once it runs. */
+  /** The suspect that the line waits for. The timer starts when the suspect runs. */
   #current: { readonly hold: Hold; readonly timer?: Scheduled } | undefined = undefined;
-  /** Resolves when all that a crash must not count is stored. */
+  /** Resolves when the records of all attempts that a crash must not count are stored. */
   #recorded: Promise<unknown> = Promise.resolve();
-  /** How many of these writes must be done before any job starts. */
+  /** How many records must still be stored before any job starts. */
   #unrecorded = 0;
-  /** Set while the current suspect keeps other jobs from starting. */
+  /** This is set while the current suspect keeps other jobs from starting. */
   #alone: Deferred<void> | undefined = undefined;
   /** A last attempt that is running, and can be spared. */
   #toSpare: Hold | undefined = undefined;
@@ -49,7 +49,10 @@ export class CrashIsolation {
     this.#attemptsMax = rules.attempts;
   }
 
-  /** True if the job can start at once. Otherwise it must {@link CrashIsolation.wait}. Each job must {@link CrashIsolation.leave}. */
+  /**
+   * True if the job can start at once. Otherwise the job must {@link CrashIsolation.wait}. Each job must
+   * {@link CrashIsolation.leave}.
+   */
   enter(hold: Hold): boolean {
     // Any job may crash the program at once, so suspects must store first that they wait.
     if (this.#unrecorded > 0 || this.#alone !== undefined || this.#toSpare !== undefined) return false;
@@ -85,7 +88,7 @@ export class CrashIsolation {
   async #waitInLine(hold: Hold): Promise<boolean> {
     const turn = new Promise<void>((resolve) => this.#line.set(hold, resolve));
     if (!(await this.#record(hold, 'not begun', true))) return false;
-    // By now, the suspects that were taken with it are in the line, too.
+    // By now, the suspects that were taken with this job are in the line, too.
     if (this.#current === undefined) this.#nextTurn();
     await turn;
     if (this.#isLast(hold)) await this.#untilAlone();

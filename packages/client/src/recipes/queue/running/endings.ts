@@ -43,8 +43,9 @@ interface Head extends Pick<Ending, 'hold' | 'reject'> {
 }
 
 /**
- * What a transaction expects of the jobs that it ends. `marked`: they still have our marks. `neighbours`: they do, and
- * there are no other keys between them. `untouched`: they have no marks, but nobody has taken them.
+ * What a transaction expects of the jobs that it ends. `marked`: the jobs still have this worker's marks. `neighbours`:
+ * they have the marks, and there are no other keys between them. `untouched`: they have no marks, but nobody has taken
+ * them.
  */
 type State = 'marked' | 'neighbours' | 'untouched';
 
@@ -60,13 +61,16 @@ type Answer = Awaited<ReturnType<TxnBuilder['commit']>>;
 export const RUN_JOBS_MIN = 8;
 /** The operations of a claim, and those that delete the ranges of a run. */
 const SPARE_OPERATIONS = 5;
-/** Like takes: otherwise one half of a worker would wait a round trip for the other. */
+/**
+ * Two batches can be in flight, like two takes. Otherwise one half of a worker would wait a round trip for the other
+ * half.
+ */
 const BATCHES_MAX = 2;
 /** For this many microtasks, endings wait for a claim to take them along. */
 const HOPS_MAX = 40;
 
 export class Endings {
-  /** How the worker is about to take more jobs, if any of its callers waits for one. Endings can join a claim. */
+  /** How the worker is about to take more jobs, if any of its callers waits for a job. Endings can join a claim. */
   nextTake: 'claim' | 'other' | undefined = undefined;
   readonly #deps: RecipeDeps;
   readonly #endedMembers = new Batcher(tidyAfter);
@@ -93,8 +97,8 @@ export class Endings {
   }
 
   /**
-   * Begins a transaction with the first jobs that are done, and lets `commit` add a claim. These jobs can make its
-   * comparisons false. Unless it succeeds, they are ended without it.
+   * Begins a transaction with the first jobs that are done, and lets `commit` add a claim. These jobs can make the
+   * transaction's comparisons false. If the transaction fails, the jobs are ended without the claim.
    */
   async sendWith(commit: (txn: TxnBuilder) => Promise<Answer>): Promise<Answer> {
     const history = this.#deps.history();
@@ -146,7 +150,7 @@ export class Endings {
     this.#batches -= 1;
   }
 
-  /** Never rejects. If the jobs can't end together, each gets its own result. */
+  /** Never rejects. If the jobs can't end together, each job gets its own result. */
   async #endTogether(endings: readonly Ending[], state: State): Promise<void> {
     const single = endings.length === 1 ? endings[0] : undefined;
     try {
@@ -214,7 +218,7 @@ export class Endings {
   ): Promise<Answer> {
     const { kv } = this.#deps;
     const txn = kv.txn() as TxnBuilder;
-    // First, so that their results are easy to find.
+    // The links are deleted first, so that the results of these deletions are easy to find.
     const unlinked = endings.filter(deletesLink);
     for (const { hold } of unlinked) txn.delete(hold.keys.link);
     // The next job of a group can have the id of a job whose cancel is not known yet. No key may be written twice.
@@ -227,7 +231,7 @@ export class Endings {
       }
       if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
-      // A receipt can outlast its history, and in another one the revision may be that of another worker's mark.
+      // A receipt can outlast its history, and in another history the revision may belong to another worker's mark.
       if (ending.hold.isOfReceipt) txn.if(keys.mark, 'value', '=', ending.hold.claim.token);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl: checkedMs(ttl) });
       if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: checkedMs(change.result.ttl) });
@@ -247,7 +251,7 @@ export class Endings {
       ? [...unlinked.filter((_, at) => deletions[at]?.deleted), ...endings.filter(dropsJob)]
       : [];
     const tidying = members.map(({ hold }) => this.#tidy(hold, answer.revision));
-    // A worker that goes on need not wait for this. Any other program may be about to end.
+    // A worker that goes on need not wait for the clean-up. Any other program may be about to end.
     if (this.nextTake === undefined) for (const task of [cleanUp, ...tidying]) await task;
     if (answer.succeeded) for (const { resolve } of endings) resolve();
     return answer;
@@ -258,7 +262,7 @@ export function callFor(deps: RecipeDeps, { claim }: Hold): QueueCall {
   return { deps, prefix: claim.shared.prefix, deadline: new Deadline(deps) };
 }
 
-/** Each successor has a pointer, so the many jobs without an id are spared this operation. */
+/** Each successor has a pointer, so the many jobs without an id need not delete a link. */
 function deletesLink({ hold: { keys, cancelled }, change }: Ending): boolean {
   return change.isSuccess === true && keys.pointer !== undefined && (keys.group ?? cancelled) === undefined;
 }
@@ -275,7 +279,7 @@ function dropsJob({ hold, change }: Ending): boolean {
 function changeOf(ending: Ending): Change {
   const { keys, fate, claim, cancelled } = ending.hold;
   if (cancelled !== undefined) {
-    // The keys that are named by the id may be those of a new job.
+    // The keys that are named by the id may belong to a new job.
     const own = [claim.key, keys.progress, queueKey(claim.shared.prefix, 'look', keys.name)];
     return { deletes: own.filter((key) => ending.change.deletes.includes(key)), deletesJob: true };
   }
@@ -287,16 +291,18 @@ function changeOf(ending: Ending): Change {
 }
 
 /**
- * At a quota, a transaction gets the room of the single keys that it deletes, and more if one has a lease. A result may
- * only take the room of its job, so the keys from the workers' reserve are deleted as ranges.
- * See "Full nodes" in `README.md`.
+ * At a quota, a transaction gets the room of the single keys that it deletes, and more if one of them has a lease. A
+ * result may only take the room of its job, so the keys from the workers' reserve are deleted as ranges. See "Full
+ * nodes" in `README.md`.
  */
 function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobKeys, { result }: Change): void {
   if (result === undefined || key === job || key === pointer || key === options) txn.delete(key);
   else txn.deleteAll([key, key]);
 }
 
-/** Whether it only deletes, or moves the next job of its group, and so cannot keep a claim from finding room. */
+/**
+ * Whether the ending only deletes, or moves the next job of its group, and so cannot keep a claim from finding room.
+ */
 function isDone({ change: { deletesJob, sets, result } }: Ending): boolean {
   return deletesJob === true && sets === undefined && result === undefined;
 }
@@ -339,7 +345,10 @@ function runsOf(endings: readonly Ending[]): Ending[][] {
   return runs;
 }
 
-/** Makes the transaction fail if there are other keys between theirs: of a later job, or of a queue `QUEUE/tries/X`. */
+/**
+ * Deletes adjacent jobs as ranges. The transaction fails if other keys lie between their keys, such as those of a later
+ * job, or of a queue `QUEUE/tries/X`.
+ */
 function deleteNeighbours(txn: TxnBuilder, jobs: readonly JobKeys[], takenAt: number): void {
   txn.ifAll(spanOf(jobs, 'job'), 'createRevision', '<', takenAt);
   for (const kind of ['mark', 'tries'] as const) txn.ifAll(spanOf(jobs, kind), 'modRevision', '=', takenAt);
@@ -355,9 +364,9 @@ export function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries')
 function sizeOf(ending: Ending, state: State): Size {
   const { hold } = ending;
   const { deletes, sets = [], deletesJob, result, isSuccess } = changeOf(ending);
-  // To delete it, or to compare it.
+  // One operation deletes or compares the link.
   const forLink = deletesLink(ending) || isSuccess !== true ? 1 : 0;
-  // One is for the `order` key.
+  // A job has three keys, unless ranges delete them, and may have an `order` key.
   const forJob = (state === 'neighbours' ? 0 : 3) + Number(hold.keys.order !== undefined);
   const forGroup = ending.advance?.size ?? { operations: 0, characters: 0 };
   const own = (deletesJob ? forJob : 0) + forLink + sets.length + deletes.filter((key) => key !== undefined).length;

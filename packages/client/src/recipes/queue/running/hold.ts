@@ -2,10 +2,10 @@
  * `Hold` is the worker's internal state for one job that it has locked: keys, lease, abort signal and attempt number.
  * The application sees it through `Job` (`job.ts`).
  *
- * It also counts the attempts, although a worker that crashes can write nothing. Each take raises the version of the
- * key `tries`. The key `uncounted` says how many takes were no attempts, and how many reported a failure; the others
- * were crashes. For example, on the fourth take, after one that was given back and one that failed, this is attempt 3,
- * and one attempt has crashed.
+ * A `Hold` also counts the attempts, although a worker that crashes can write nothing. Each take raises the version of
+ * the key `tries`. The key `uncounted` says how many takes were no attempts, and how many reported a failure; the
+ * others were crashes. For example, on the fourth take, after one that was given back and one that failed, this is
+ * attempt 3, and one attempt has crashed.
  */
 import type { AbortListeners } from '../../../base/abort-listeners.js';
 import { ClientError } from '../../../base/errors.js';
@@ -21,7 +21,7 @@ import type { Progress } from './progress.js';
 export interface Change {
   readonly deletes: readonly (string | undefined)[];
   readonly sets?: readonly Write[];
-  /** Also deletes `job`, `mark` and `tries`. */
+  /** Whether the change also deletes `job`, `mark` and `tries`. */
   readonly deletesJob?: boolean;
   /** The job is done. Any other end drops a job that has a successor; see `chains.ts`. */
   readonly isSuccess?: boolean;
@@ -31,7 +31,7 @@ export interface Change {
 interface KeptResult {
   readonly json: Uint8Array;
   readonly ttl: number;
-  /** Returns the change without the result, for which there is no room without the workers' reserve. */
+  /** Returns the change without the result. It is called if the result would only fit into the workers' reserve. */
   readonly drop: (change: Change, cause: unknown) => Promise<Change>;
 }
 
@@ -39,13 +39,13 @@ interface Write {
   readonly key: string;
   readonly value: string;
   readonly ttl?: number;
-  /** Left out if the keyspace is full. */
+  /** Whether the write is left out if the keyspace is full. */
   readonly isOptional?: boolean;
 }
 
 export interface SharedLease {
   readonly lease: Lease;
-  /** Of the queue's keys. The lease has their slot. */
+  /** The prefix of the queue's keys. The lease has the same slot. */
   readonly prefix: string;
   /** The takes that are not settled. */
   takes: number;
@@ -55,16 +55,19 @@ export interface SharedLease {
 /** One transaction that takes jobs. */
 export interface Claim {
   readonly shared: SharedLease;
-  /** The value of its marks, which no other marks have. */
+  /** The value of the claim's marks, which no other marks have. */
   readonly token: string;
-  /** `active/TOKEN`: holds the names of its jobs, so that the held jobs can be counted. The last one deletes it. */
+  /**
+   * The key `active/TOKEN`. It holds the names of the claim's jobs, so that the held jobs can be counted. The ending of
+   * the last job deletes it.
+   */
   readonly key: string;
   readonly history: History;
-  /** Empty until the answer has come. */
+  /** The names of the claim's jobs. Empty until the answer has come. */
   names: readonly string[];
-  /** Its jobs whose last attempt left no result. */
+  /** The claim's jobs whose last attempt left no result. */
   readonly crashed: Hold[];
-  /** Its jobs whose end has not been reported. */
+  /** How many of the claim's jobs have not reported their end. */
   open: number;
 }
 
@@ -79,26 +82,29 @@ export class Hold {
   readonly attempt: number;
   /** Whether the last attempt left no result, so that this job may have crashed its worker. */
   readonly hasCrashed: boolean;
-  /** How many of its attempts left no result. */
+  /** How many of the job's attempts left no result. */
   readonly crashes: number;
   /** Whether one further crash was not counted; see `crash-isolation.ts`. */
   readonly wasSpared: boolean;
   /** The modRevision of the job's `mark` and `tries`. A cancel changes it. */
   revision: number;
   readonly claim: Claim;
-  /** Its position in the claim. Undefined if there were other keys between the claim's jobs. */
+  /** The job's position in the claim. Undefined if there were other keys between the claim's jobs. */
   readonly index: number | undefined;
-  /** Null if the job has none. Undefined if they were not read: a first attempt needs them only if it fails. */
+  /**
+   * The job's own options. Null if the job has none. Undefined if they were not read: a first attempt needs them only
+   * if it fails.
+   */
   own: OwnOptions | null | undefined;
   /** Whether the job may have the key `uncounted`. */
   hasRecord: boolean;
-  /** The signal of its `work`. From then on, a report that fails is not repeated. */
+  /** The signal of the job's `work` call. Once the signal has aborted, a report that fails is not repeated. */
   stop: AbortSignal | undefined = undefined;
-  /** Whether it was rebuilt from a receipt; see `receipts.ts`. */
+  /** Whether the hold was rebuilt from a receipt; see `receipts.ts`. */
   isOfReceipt = false;
-  /** Set when the attempt has exceeded its time limit. */
+  /** The error of an attempt that has exceeded its time limit. */
   overdue: ClientError | undefined = undefined;
-  /** Set when the worker has learned that the job was cancelled. */
+  /** The error of a cancelled job, once the worker has learned of the cancel. */
   cancelled: ClientError | undefined = undefined;
   /** Whether the job's end is being reported, or has been. */
   isEnding = false;
@@ -106,14 +112,14 @@ export class Hold {
   isOver = false;
   /** Whether the report makes the job available at once. */
   isFreed = false;
-  /** Read when the job is taken again, or when its ending finds that it is in a chain. */
+  /** The fate is read when the job is taken again, or when its ending finds that the job is in a chain. */
   fate: Fate | undefined = undefined;
-  /** For a job in a group: what follows it, if that was read just before its ending. */
+  /** The advance of the job's group, if it was read just before the job's ending. */
   advance: { readonly read: Advance | undefined } | undefined = undefined;
-  /** From the first call of `job.progress` on. */
+  /** The writer of the progress, from the first call of `job.progress` on. */
   progress: Progress | undefined = undefined;
   readonly #aborts: AbortListeners;
-  /** Created when it is needed, because that costs as much as the rest of a job. */
+  /** The controller is created only when it is needed, because it costs as much as the rest of a job. */
   #controller: AbortController | undefined = undefined;
   #stopListening: (() => void) | undefined = undefined;
 
@@ -197,7 +203,7 @@ export class Hold {
   }
 }
 
-/** Only a cancel writes a mark again with its token. @param revision the last one that the worker knows */
+/** Only a cancel writes a mark again with its token. @param revision the last revision that the worker knows */
 export function isCancelledMark(mark: KeyValue, token: string, revision: number): boolean {
   return mark.modRevision > revision && mark.text() === token;
 }

@@ -1,9 +1,9 @@
 /**
- * The leases of a worker's locks. All its marks share one lease, so one keep-alive renews them all, and all expire if the
- * worker dies. After a failed call, new jobs get a new lease, and the old one ends with its last job.
+ * The leases of a worker's locks. All its marks share one lease, so one keep-alive renews them all, and all expire if
+ * the worker dies. After a failed call, new jobs get a new lease, and the old lease ends with its last job.
  *
- * A cancel cannot revoke a shared lease, and a watch for each job would slow down short ones. So the worker reads the marks
- * of the jobs that it holds every few seconds, and tells those that were cancelled (`stored-jobs.ts`).
+ * A cancel cannot revoke a shared lease, and a watch for each job would slow down short jobs. So the worker reads the
+ * marks of the jobs that it holds every few seconds, and tells the jobs that were cancelled (`stored-jobs.ts`).
  */
 import { isTransient } from '../../../base/error-kinds.js';
 import { checkedMs } from '../../../kv/call-options.js';
@@ -42,7 +42,7 @@ export class JobLeases {
     return (this.#current = shared);
   }
 
-  /** While jobs are being taken, the current lease stays even if it has none. */
+  /** While jobs are being taken, the current lease stays even if it has no jobs. */
   setTaking(isTaking: boolean): void {
     this.#isTaking = isTaking;
     if (this.#current !== undefined) this.revokeIfUnused(this.#current);
@@ -61,8 +61,9 @@ export class JobLeases {
   }
 
   /**
-   * After a failed call, jobs may have our marks, with nobody working on them. The lease gets no more jobs, so it ends
-   * with its last one. That can take long, so `unmark` frees them before. Never rejects: the caller has the first error.
+   * After a failed call, jobs may have this worker's marks, with nobody working on them. The lease gets no more jobs,
+   * so it ends with its last job. That can take long, so `unmark` frees the marked jobs before. Never rejects: the
+   * caller has the first error.
    */
   async giveBack(shared: SharedLease, unmark: () => Promise<unknown>): Promise<void> {
     const { signal } = shared.lease;
@@ -74,7 +75,7 @@ export class JobLeases {
   async #readCancels({ lease: { signal }, holds }: SharedLease): Promise<void> {
     const reads = Array.from(holds, async (hold) => {
       const mark = await this.#deps.kv.get(hold.keys.mark, { signal });
-      // An ending finds out by itself, and must not change while it is on its way.
+      // An ending finds a cancel by itself, and must not change while it is in flight.
       if (!hold.isEnding) hold.checkMark(mark);
     });
     // A failed read shows nothing. The lease notices an outage or a denial.

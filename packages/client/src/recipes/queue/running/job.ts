@@ -24,7 +24,7 @@ import { WaitingCall } from '../helpers/waiting-call.js';
 export interface RetryOptions extends CallOptions {
   /** How long to wait before the next attempt. Zero or less: not at all. */
   readonly delay?: Duration | undefined;
-  /** Why the job failed. Stored with the dead letter, or for the time of the delay. */
+  /** Why the job failed. The reason is stored with the dead letter, or for the time of the delay. */
   readonly error?: unknown;
 }
 
@@ -35,9 +35,9 @@ export interface JobParts<T> {
   readonly value: T;
   /** False if the stored value is not JSON. `value` is then its text. */
   readonly isJson: boolean;
-  /** For a job without its own. */
+  /** The attempts of a job that has no `attempts` option of its own. */
   readonly attemptsMax: number;
-  /** How long its worker stores results, if it does. */
+  /** How long the job's worker stores results, if it stores them. */
   readonly keepMs: number | undefined;
   readonly report: (error: unknown, job: Job) => void;
 }
@@ -46,10 +46,15 @@ const retryNames: ReadonlySet<string> = new Set(['delay', 'error', 'signal', 'ti
 const NO_REASON = 'the worker called retry() without giving a reason';
 /** The rest of a transaction is room for the keys. */
 const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
-/** The letter of a job in a group always has the value, so that the group can go on. A character takes up to six bytes. */
+/**
+ * The letter of a job in a group always has the value, so that the group can go on. A character takes up to six bytes.
+ */
 const GROUP_REASON_CHARS_MAX = 100_000;
 export const RESULT_BYTES_MAX = 1024 * 1024;
-/** A notice without room takes it from the workers' reserve. Callers that wait read it at the revision of the ending. */
+/**
+ * A notice without room takes its space from the workers' reserve, so it lasts only this long. Callers that wait read
+ * the notice at the revision of the ending.
+ */
 const SHORT_NOTICE_MS = 5_000;
 const NOTICE_CHARS_MAX = 300;
 const DONE_BY_HAND = 'the job is done, but its result was not stored: its handler has called job.done()';
@@ -85,16 +90,16 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Aborts when this worker no longer holds the job, at its `timeLimit`, or with JOB_CANCELLED if it was cancelled. If the
-   * cluster is unreachable for too long, it aborts before another worker can take the job.
+   * Aborts when this worker no longer holds the job, at its `timeLimit`, or with JOB_CANCELLED if the job was
+   * cancelled. If the cluster is unreachable for too long, the signal aborts before another worker can take the job.
    */
   get signal(): AbortSignal {
     return this.#parts.hold.signal;
   }
 
   /**
-   * Tells how far this attempt is, as JSON of up to 16 KiB. Call it as often as you like: only the latest value is stored,
-   * up to four times a second. It never fails; the first value that cannot be stored is reported to `onError`.
+   * Tells how far this attempt is, as JSON of up to 16 KiB. Call it as often as you like: only the latest value is
+   * stored, up to four times a second. It never fails; the first value that cannot be stored is reported to `onError`.
    * Resolves after one turn of the event loop, without waiting for the write. Await it in a loop that only computes, so
    * that the progress is sent and the worker keeps its job.
    *
@@ -114,9 +119,10 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Deletes the finished job, without a result. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. In an
-   * outage, this and the other ways to end a job are repeated as long as the worker holds it; `signal` and `timeoutMs`
-   * only end the caller's wait. For a cancelled job, they all just let its group go on.
+   * Deletes the finished job, without a result. Rejects with CONDITION_FAILED if another worker has taken it in the
+   * meantime. In an outage, this and the other ways to end a job are repeated as long as the worker holds the job;
+   * `signal` and `timeoutMs` only end the caller's wait. For a cancelled job, all these methods only let its group go
+   * on.
    */
   async done(options: CallOptions = {}): Promise<void> {
     checkCallOptions(options);
@@ -126,8 +132,8 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Returns the job to the queue, or makes it a dead letter if this was the last attempt. If `replace` has added a second
-   * job for it, which exists or has run, it is deleted instead.
+   * Returns the job to the queue, or makes it a dead letter if this was the last attempt. If `replace` has added a
+   * second job for it, and the second job exists or has run, the first job is deleted instead.
    */
   async retry(options: RetryOptions = {}): Promise<void> {
     checkOptions(options, retryNames);
@@ -137,9 +143,9 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Returns the job to the queue after a delay. Later jobs pass it meanwhile, unless they are of its group. Then
-   * it has its old place again. It keeps its id, and its attempts start again. A replaced job
-   * is deleted instead, as in `retry`.
+   * Returns the job to the queue after a delay. Later jobs pass it meanwhile, unless they are of its group. After the
+   * delay, the job has its old place again. It keeps its id, and its attempts start again. A replaced job is deleted
+   * instead, as in `retry`.
    */
   async postpone(delay: Duration, options: CallOptions = {}): Promise<void> {
     checkCallOptions(options);
@@ -177,7 +183,10 @@ export function finishing({ hold: { keys, own, hasRecord } }: JobParts<unknown>)
   return { deletes, deletesJob: true, isSuccess: true };
 }
 
-/** For a worker that keeps results. @param tell gets the error if the result is not stored, or only in part */
+/**
+ * The change that finishes a job and stores its result.
+ * @param tell gets the error if the result is not stored, or only in part
+ */
 export function keeping(
   parts: JobParts<unknown>,
   value: unknown,
@@ -199,7 +208,10 @@ export function keeping(
   }
 }
 
-/** Leaves a notice, so that a caller does not take the job for one that never ran. Without room, it lasts a short time. */
+/**
+ * Leaves a notice, so that a caller does not take the job for a job that never ran. Without room, the notice lasts a
+ * short time.
+ */
 async function withoutResult(parts: JobParts<unknown>, change: Change, ttl: number, why: string): Promise<Change> {
   const { keys } = parts.hold;
   const value = JSON.stringify({ code: 'RESULT_DROPPED', message: why.slice(0, NOTICE_CHARS_MAX) });
@@ -234,8 +246,8 @@ function freeing({ keys }: Hold, ttl: number, note = ''): Required<Pick<Change, 
 }
 
 /**
- * Without room, the letter loses its stack first, then the end of its reason. It is still up to 90 bytes larger than its
- * job, so millions of letters can use up the reserve of a full disk.
+ * Without room, the letter loses its stack first, then the end of its reason. The letter is still up to 90 bytes larger
+ * than its job, so millions of letters can use up the reserve of a full disk.
  */
 async function burying(parts: JobParts<unknown>, reason: string, stack: string | undefined): Promise<Change> {
   if (stack !== undefined) {
@@ -249,9 +261,10 @@ async function burying(parts: JobParts<unknown>, reason: string, stack: string |
 }
 
 /**
- * Errors must not use up the reserve of workers ("Full nodes" in `README.md`). So an ordinary write
- * first takes the room for their text. Resolves with its key, which the ending must delete; undefined if it is refused.
- * A reason is written by a transaction, which with a lease may exceed a quota by 1 %, and at least by 64 KiB.
+ * Errors must not use up the reserve of workers ("Full nodes" in `README.md`). So an ordinary write first takes the
+ * room for their text. Resolves with the key of that write, which the ending must delete, or with undefined if the
+ * write is refused. A reason is written by a transaction, which with a lease may exceed a quota by 1 %, and at least by
+ * 64 KiB.
  */
 function takeRoom(
   { deps: { kv }, hold }: JobParts<unknown>,
@@ -275,7 +288,7 @@ function failureFields({ deps }: JobParts<unknown>, error: string, stack?: strin
 
 function letterChange({ hold, isJson }: JobParts<unknown>, rest: string, room?: string): Change {
   const { mark, tries, uncounted, dead, oversized, order, batch, group } = hold.keys;
-  // From the stored text, because the job may have changed its `value`.
+  // The letter is made from the stored text, because the handler may have changed the job's `value`.
   const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},${rest}}`;
   if (toBytes('value', letter).length <= LETTER_BYTES_MAX || group !== undefined) {
     return { sets: [{ key: dead, value: letter }], deletes: [uncounted, room], deletesJob: true };

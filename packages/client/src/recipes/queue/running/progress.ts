@@ -2,8 +2,9 @@
  * Stores what a running job reports with `job.progress`.
  *
  * A handler may report in a tight loop, so the writes are throttled: only the latest value is stored, a few times a
- * second at most. The key has the worker's lease, so it disappears if the worker dies. It is a plain write, because a
- * transaction with a lease would use up the space that is reserved for ending jobs ("Full nodes" in `README.md`).
+ * second at most. The key has the worker's lease, so it disappears if the worker dies. The progress is a plain write,
+ * because a transaction with a lease would use up the space that is reserved for ending jobs ("Full nodes" in
+ * `README.md`).
  */
 import type { Scheduled } from '../../../base/deps.js';
 import { ClientError } from '../../../base/errors.js';
@@ -20,7 +21,7 @@ export class Progress {
   readonly #deps: RecipeDeps;
   readonly #key: string;
   readonly #lease: Lease;
-  /** Undefined after the first error: a loop would cause the same one again and again. */
+  /** Undefined after the first error: a loop would cause the same error again and again. */
   #report: ((error: unknown) => void) | undefined;
   #unwritten: { readonly value: unknown } | undefined;
   #writing: Promise<void> | undefined;

@@ -7,12 +7,17 @@ import { toBytes } from '../../../base/bytes.js';
 /** Longer text is cut, so that the letter can be stored. */
 export const REASON_CHARACTERS_MAX = 4_096;
 export const STACK_CHARACTERS_MAX = 4_096;
-/** As JSON, with its quotes. With a reason of this size, a letter is less than twice as large as the smallest job. */
+/**
+ * The size of a short reason as JSON, with its quotes. With such a reason, a letter is less than twice as large as the
+ * smallest job.
+ */
 const SHORT_REASON_BYTES = 42;
 /** How many errors a reason names. This bound also ends cycles. */
 const ERRORS_MAX = 16;
 
-/** The message of an error, followed by those of its `errors` and its `cause`. Other objects are shown as JSON. */
+/**
+ * The message of an error, followed by the messages of its `errors` and its `cause`. Other objects are shown as JSON.
+ */
 export function reasonOf(thrown: unknown): string {
   let errorsLeft = ERRORS_MAX;
   const describe = (error: unknown): string => {
@@ -38,7 +43,10 @@ export function reasonOf(thrown: unknown): string {
   return cut(text, REASON_CHARACTERS_MAX);
 }
 
-/** Undefined if what was thrown has none. A long message is cut, so that it leaves room for the calls. */
+/**
+ * The stack of what was thrown, or undefined if it has none. A long message is cut, so that it leaves room for the
+ * calls.
+ */
 export function stackOf(thrown: unknown): string | undefined {
   try {
     const { stack }: { readonly stack?: unknown } = Object(thrown);
@@ -46,12 +54,12 @@ export function stackOf(thrown: unknown): string | undefined {
     const callsAt = stack.length > STACK_CHARACTERS_MAX ? Math.max(0, stack.indexOf('\n    at ')) : 0;
     return cut(cut(stack.slice(0, callsAt), STACK_CHARACTERS_MAX / 4) + stack.slice(callsAt), STACK_CHARACTERS_MAX);
   } catch {
-    // Its reason says that the value cannot be read.
+    // The job's reason already says that the value cannot be read.
     return undefined;
   }
 }
 
-/** For a letter that has no room for more. */
+/** Shortens a reason for a letter that has no room for more. */
 export function shortReason(reason: string): string {
   const fits = (text: string): boolean => toBytes('reason', JSON.stringify(text)).length <= SHORT_REASON_BYTES;
   if (fits(reason)) return reason;

@@ -1,10 +1,11 @@
 /**
  * Lets a worker over HTTP end its job at any node, as in SQS. The node that has taken the job gives the worker a
- * *receipt*: the job's `Hold` and the worker's options, as text. A later request makes a `Hold` of that again, and ends
- * it like any other.
+ * *receipt*: the job's `Hold` and the worker's options, as text. A later request makes a `Hold` of the receipt again,
+ * and ends it like any other hold.
  *
- * A receipt is no right: the request writes with its caller's grants. Its ending differs from a client's in two ways.
- * It needs the job's mark, so that a repeated request changes nothing. And if it fails, the worker keeps the job.
+ * A receipt grants no rights: the request writes with its caller's grants. An ending by receipt differs from a client's
+ * in two ways. The ending needs the job's mark, so that a repeated request changes nothing. And if the ending fails,
+ * the worker keeps the job.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../../base/bytes.js';

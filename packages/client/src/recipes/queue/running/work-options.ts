@@ -8,7 +8,7 @@ import type { Job } from './job.js';
 
 /**
  * Options of `queue`. `attempts`, and a `backoff` that is no function, are stored with the jobs that this queue adds. A
- * worker applies its own to the other jobs.
+ * worker applies its own options to the other jobs.
  */
 export interface QueueOptions {
   /** How long after a worker dies its job becomes available to other workers. At least 100 ms; default 30 s. */
@@ -49,22 +49,23 @@ export interface WorkOptions {
    */
   readonly timeLimit?: Duration | undefined;
   /**
-   * Limits the attempts of all workers of this queue that have a rate with the same `per`. Jobs beyond it stay in the
-   * queue, and keep their attempts. Jobs that fail or are postponed count, too. After a crash, an outage or a race of many
-   * workers, the current window can allow fewer.
+   * Limits the attempts of all workers of this queue that have a rate with the same `per`. Jobs beyond the limit stay
+   * in the queue, and keep their attempts. Jobs that fail or are postponed count, too. After a crash, an outage or a
+   * race of many workers, the current window can allow fewer.
    */
   readonly rate?: WorkRate | undefined;
   /** How long to store what `run` returns, as JSON of up to 1 MiB, for the queue's `result`. Default: not at all. */
   readonly keep?: Duration | undefined;
   /**
-   * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then rejects
-   * with the signal's reason, or with an AbortError, keeps its attempts. While no node answers, stopping can take a few
-   * times the client's `timeoutMs`; a job whose end was not reported runs again.
+   * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then
+   * rejects with the signal's reason, or with an AbortError, keeps its attempts. While no node answers, stopping can
+   * take a few times the client's `timeoutMs`; a job whose end was not reported runs again.
    */
   readonly signal?: AbortSignal | undefined;
   /**
    * Called when a job fails, becomes a dead letter after a crash, or can't be taken. Also called, with the `field`
-   * `result` or `progress`, if that was not stored whole. Default: `console.warn`, which also gets this function's errors.
+   * `result` or `progress`, if the result or progress was not stored whole. Default: `console.warn`, which also gets
+   * this function's errors.
    */
   readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
 }

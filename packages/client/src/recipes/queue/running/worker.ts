@@ -23,26 +23,28 @@ import { jobsOfTestNodes } from './test-jobs.js';
 import { doubling, type Rules, type TakeOptions, type WorkOptions } from './work-options.js';
 import { CrashIsolation } from './crash-isolation.js';
 
-/** Runs beside the jobs of a worker, until the signal aborts. After an error, it is started again. */
+/** Runs beside the jobs of a worker, until the signal aborts. After an error, the chore is started again. */
 export type Chore = (signal: AbortSignal) => Promise<void>;
 
 /** What the concurrent loops of one `work()` call share. */
 interface Worker<T> {
   readonly run: (job: Job<T>) => unknown;
   readonly wish: Wish;
-  /** Its jobs start in the order in which they were taken, also if earlier ones are deleted in another. */
+  /**
+   * The worker's jobs start in the order in which they were taken, even if earlier jobs are deleted in another order.
+   */
   readonly starts: Line;
   readonly report: NonNullable<WorkOptions['onError']>;
   readonly timeLimitMs: number | undefined;
   readonly keepMs: number | undefined;
-  /** Undefined if it runs one job at a time anyway. */
+  /** Undefined if the worker runs one job at a time anyway. */
   readonly isolation: CrashIsolation | undefined;
-  /** Aborts when its loops have ended. */
+  /** Aborts when the worker's loops have ended. */
   readonly ended: AbortSignal;
   readonly leftovers: Leftovers;
   /** When to look for leftovers again. */
   sweepMs: number;
-  /** Ends all its loops. */
+  /** The error that ends all loops of the worker. */
   denial?: ClientError;
 }
 
@@ -114,7 +116,7 @@ export class Consumer<T> {
     refused?.throwIfAborted();
   }
 
-  /** Has no timer, so that an idle worker does nothing. */
+  /** The sweep has no timer, so that an idle worker does nothing. */
   #sweepIfDue(worker: Worker<T>): void {
     const nowMs = this.#deps.clock.nowMs();
     if (nowMs < worker.sweepMs) return;
@@ -126,7 +128,7 @@ export class Consumer<T> {
       .catch(() => undefined);
   }
 
-  /** Takes the first job that can run. Those before it become dead letters, or are dropped. */
+  /** Takes the first job that can run. The jobs before it become dead letters, or are dropped. */
   async #take(wish: Wish, timeoutMs?: Duration, worker?: Worker<T>): Promise<Taken<T> | undefined> {
     const deps = this.#deps;
     const { attempts } = this.#taker;
@@ -141,7 +143,7 @@ export class Consumer<T> {
       if (wish.isWorker) hold.stop = wish.signal;
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
       if (hold.fate?.dropsJob === true) {
-        // Giving it back drops it, unless its successor has been removed since.
+        // Giving the job back drops it, unless its successor has been removed since.
         const outdated = new Job(partsOf(hold, undefined, false));
         await outdated.postpone(0, call).finally(() => this.#taker.stoppedWorking(hold));
         continue;
@@ -160,14 +162,17 @@ export class Consumer<T> {
         dying = new Job(partsOf(hold, hold.row.text(), false));
         error = notJson;
       }
-      // The stack would be that of this function.
+      // Only the reason is stored, because the error's stack would only show this function.
       await dying.bury(reasonOf(error), call).finally(() => this.#taker.stoppedWorking(hold));
       // Only one worker can bury a job, so only one reports it.
       worker?.report(error, dying);
     }
   }
 
-  /** Runs one job at a time. It takes the next one while the last is being deleted, so both share a sync. */
+  /**
+   * Runs one job at a time. The loop takes the next job while the last job is being deleted, so both writes share a
+   * sync.
+   */
   async #loop(worker: Worker<T>): Promise<void> {
     const { wish, report, isolation } = worker;
     let deleting: Promise<void> | undefined;
@@ -178,7 +183,8 @@ export class Consumer<T> {
         if (taken === undefined) continue;
         const { hold } = taken;
         if (hold.keys.name === hold.claim.names[0]) this.#sweepIfDue(worker);
-        // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
+        // The job starts only once the last job is deleted, so that a crash repeats at most one job of this loop. After
+        // a long wait, the job may be another worker's.
         await worker.starts.after(deleting);
         const mayStart = isolation === undefined || isolation.enter(hold) || (await isolation.wait(hold));
         const isOver = hold.isLost || hold.cancelled !== undefined || this.#deps.closer.isClosing;
@@ -216,7 +222,7 @@ export class Consumer<T> {
     } finally {
       running?.delete(hold);
     }
-    // If its own `retry()` or `bury()` has failed, the job is not done. It has been given back.
+    // If the handler's own `retry()` or `bury()` has failed, the job is not done, and has been given back.
     return !hold.isEnding && !hold.isOver;
   }
 
@@ -233,7 +239,10 @@ export class Consumer<T> {
     });
   }
 
-  /** Comes before the next take, so that the ending can join it. After an error, the ending reads again. */
+  /**
+   * Reads the group's advance before the next take, so that the ending can join that take. After an error, the ending
+   * reads again.
+   */
   async #readAdvance(hold: Hold): Promise<void> {
     const reading = this.#deps.closer.finish(() => this.#taker.attempts.endings.readAdvance(hold));
     hold.advance = await reading.then((read) => ({ read })).catch(() => undefined);
@@ -311,7 +320,10 @@ function reporterOf(onError: Worker<unknown>['report']): Worker<unknown>['report
   };
 }
 
-/** Whether a job has thrown this because of its worker's signal. Libraries wrap the reason, or have their own error. */
+/**
+ * Whether a job has thrown this error because of its worker's signal. Libraries wrap the reason, or have their own
+ * error.
+ */
 function isShutdown(thrown: unknown, stop: AbortSignal | undefined): boolean {
   if (stop?.aborted !== true) return false;
   try {
@@ -326,7 +338,7 @@ function isShutdown(thrown: unknown, stop: AbortSignal | undefined): boolean {
   return false;
 }
 
-/** The signal was aborted, or the client closed. */
+/** Whether the signal was aborted, or the client was closed. */
 function isCancelled(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'CANCELLED';
 }

@@ -3,11 +3,11 @@
  *
  * A job must run on one worker at a time, and become available again if that worker dies. So the worker takes a lock
  * with a lease, like a job lock in BullMQ or an ephemeral key in etcd. The lock is the key `marks/NAME`, the job's
- * *mark*. It is only written where there is none, so two workers never hold the same job while both can reach the
+ * *mark*. A mark is only written where no mark exists, so two workers never hold the same job while both can reach the
  * servers.
  *
- * `claim` lets the server choose the jobs, and `take` locks those that the client has chosen. If the answer is lost, the
- * jobs are unlocked again.
+ * `claim` lets the server choose the jobs, and `take` locks the jobs that the client has chosen. If the answer is lost,
+ * the jobs are unlocked again.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { mayHaveHappened } from '../../../base/error-kinds.js';
@@ -31,9 +31,9 @@ import type { Blocked, RateCounter } from './rate.js';
 
 /** A transaction that is taking jobs. */
 export interface Take {
-  /** The most jobs that it can get. */
+  /** The most jobs that the take can get. */
   readonly count: number;
-  /** Empty if the server chooses them. */
+  /** The jobs that the client has chosen. Empty if the server chooses the jobs. */
   readonly jobs: readonly JobKeys[];
   readonly claim: Claim;
   readonly outcome: Promise<Outcome>;
@@ -43,7 +43,7 @@ export interface Outcome {
   readonly holds: readonly Hold[];
   /** Whether the server has found fewer jobs than were asked for. */
   readonly isShort?: boolean;
-  /** If the chosen jobs were not taken: what the queue looks like now. */
+  /** What the queue looks like now, if the chosen jobs were not taken. */
   readonly head?: QueueHead;
   /** The queue is paused, or its rate is used up. */
   readonly blocked?: Blocked | undefined;
@@ -58,7 +58,7 @@ interface Taken {
   readonly options?: TxnRows;
 }
 
-/** A transaction that fails lists this many jobs and marks beyond its own, so that the next one can succeed. */
+/** A transaction that fails lists this many jobs and marks beyond its own, so that the next take can succeed. */
 const HEAD_ROWS = 24;
 /** After a transaction has lost jobs to another worker, this many takes don't overlap, and compare each mark. */
 const CONTENDED_CLAIMS = 16;
@@ -84,7 +84,7 @@ export class Claimer {
 
   /**
    * Lets the server choose up to `count` jobs. Its outcome rejects with OUT_OF_BOUNDS if that many exceed the rate.
-   * @param earlier an unanswered take. Unless that has got jobs, this one fails, and so can't overtake.
+   * @param earlier an unanswered take. Unless it has got jobs, this take fails, and so can't overtake it.
    */
   claim(count: number, shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
     const { prefix, lease } = shared;
@@ -108,7 +108,8 @@ export class Claimer {
       const { succeeded, revision } = answer;
       const results: readonly unknown[] = answer.results;
       if (!succeeded) {
-        // A claim that follows this one fails too, and so on, so the next one must not depend on any.
+        // A claim that depends on this failed claim fails too, and so on. So the next claim must not depend on an
+        // earlier one.
         this.#contendedUntil = this.#claims + 1;
         return { holds: [], blocked: results[0] === undefined ? undefined : { key: pauseKey(prefix), revision } };
       }
@@ -132,7 +133,8 @@ export class Claimer {
   }
 
   /**
-   * Like {@link Claimer.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone.
+   * Like {@link Claimer.claim}, but takes as many of these jobs as fit into a transaction. If one of them is marked or
+   * gone, no job is taken.
    */
   take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
     const [chosen = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 4);
@@ -181,7 +183,7 @@ export class Claimer {
       release();
       return outcome;
     } catch (error) {
-      // The lease has ended on the servers. This tells its other jobs at once, and has nothing else to do.
+      // The lease has ended on the servers. Revoking it only tells its other jobs at once.
       if (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND')
         shared.lease.revoke().catch(() => undefined);
       if (claim.names.length > 0 || mayHaveHappened(error))
@@ -191,7 +193,7 @@ export class Claimer {
     }
   }
 
-  /** The results of success are options, values, marks and tries. Those of failure are the pause, marks and jobs. */
+  /** On success, the results are options, values, marks and tries. On failure, they are the pause, marks and jobs. */
   #taking(
     jobs: readonly JobKeys[],
     { shared: { lease, prefix }, token, key }: Claim,
@@ -242,7 +244,7 @@ export class Claimer {
     return holds.every((hold) => hold instanceof Hold) ? holds : Promise.all(holds.map(async (hold) => hold));
   }
 
-  /** For a take whose jobs nobody has got. */
+  /** Gives back the jobs of a take whose answer no caller has got. */
   async #undo(claim: Claim): Promise<void> {
     const active = await this.#deps.kv.get(claim.key);
     if (active === undefined) return;

@@ -48,16 +48,19 @@ export class FreeJobs {
   readonly #jobs: string;
   readonly #marks: string;
   readonly #isExcluded: (name: string) => boolean;
-  /** Names, sorted. */
+  /** The names of the free jobs, sorted. */
   #free: string[] = [];
-  /** The last name that was listed. As bytes, because a list must continue exactly there. */
+  /** The last name that was listed. The name is kept as bytes, because a list must continue exactly there. */
   #cursor: Uint8Array | 'start' | 'end' = 'start';
-  /** 0 while the cursor is at the start. */
+  /** The revision that the cache shows. It is 0 while the cursor is at the start. */
   #revision = 0;
   #history: History | undefined = undefined;
   /** About how many keys before the cursor are not free jobs: the cost of starting over. */
   #marked = 0;
-  /** Jobs that were used up since starting over, and before. As many will probably follow, so a page has them all. */
+  /**
+   * How many jobs were used up since the cache last started over, and in the run before. About as many jobs will
+   * probably follow, so a page is made large enough for all of them.
+   */
   #used = 0;
   #usedBefore = 0;
 
@@ -80,7 +83,7 @@ export class FreeJobs {
     }
   }
 
-  /** For a job that turned out to be marked or gone. If it becomes free again, that is a later change. */
+  /** Forgets a job that turned out to be marked or gone. If the job becomes free again, that is a later change. */
   drop(name: string): void {
     if (this.#free[0] === name) {
       this.#free.shift();
@@ -110,8 +113,8 @@ export class FreeJobs {
   async catchUp(): Promise<void> {
     const { kv, clock } = this.#deps;
     if (this.#marked < MARKED_MIN) return this.#startOver();
-    // A watch does not tell when it has reached the present, so write a key that it will report. It is not `look`:
-    // for a queue named `Q/jobs`, that would be a job of `Q`.
+    // A watch does not tell when it has reached the present, so write a key that it will report. The key is not just
+    // `look`: for a queue named `Q/jobs`, that key would be a job of `Q`.
     const written = await kv.set(`${this.#prefix}${LOOK_KEY}`, '', { ttl: 1 }).catch((error: unknown) => {
       if (error instanceof ClientError && error.code === 'NO_SPACE') return undefined;
       throw error;
@@ -134,12 +137,12 @@ export class FreeJobs {
     if (this.#revision < revision) this.#startOver();
   }
 
-  /** Call it after `first` has found nothing. Resolves when that may have changed, or when the signal aborts. */
+  /** Call this after `first` has found nothing. Resolves when a job may be free, or when the signal aborts. */
   untilFree(signal: AbortSignal): Promise<void> {
     return this.#follow(signal, () => this.#cursor !== 'end' || this.known(1).length > 0);
   }
 
-  /** Like {@link FreeJobs.first}, but only those that are known without a call. */
+  /** Like {@link FreeJobs.first}, but returns only the names that are known without a call. */
   known(count: number): string[] {
     const names: string[] = [];
     for (const name of this.#free) if (!this.#isExcluded(name) && names.push(name) === count) break;

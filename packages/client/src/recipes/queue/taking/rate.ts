@@ -22,7 +22,7 @@ import { checkCount, pause, type RecipeDeps } from '../../recipe.js';
 export interface WorkRate {
   /** How many attempts each window allows. */
   readonly limit: number;
-  /** The length of a window. It begins when its first job is taken. */
+  /** The length of a window. A window begins when its first job is taken. */
   readonly per: Duration;
 }
 
@@ -37,7 +37,7 @@ interface Counted {
   /** The counter after the claim. */
   readonly value: number;
   readonly revision: number;
-  /** How many jobs it did not get. */
+  /** How many of the counted jobs the claim did not get. */
   readonly unused: number;
 }
 
@@ -48,15 +48,21 @@ export interface Blocked {
   readonly endMs?: number;
 }
 
-/** Jobs wait this long for the rest of their claim to be given back, because they may end the program. */
+/** Jobs wait this long for the unused part of their claim to be refunded, because a job may end the program. */
 const GIVE_BACK_WAIT_MS = 250;
 /** A worker gives nothing back if others change the counter this often meanwhile. */
 const LOSSES_MAX = 32;
-/** The first losses are usual. After more, a worker waits for a random time, up to this much longer for each. */
+/**
+ * The first losses are usual. After more losses, a worker waits for a random time, which grows by up to `BACKOFF_MS`
+ * with each loss.
+ */
 const QUICK_LOSSES = 3;
 const BACKOFF_MS = 50;
 const RETRY_MS = 1_000;
-/** So that a worker that was stopped in an outage does not try for all of a long window. */
+/**
+ * A refund is tried for this long at most, so that a worker that was stopped in an outage does not try for all of a
+ * long window.
+ */
 const GIVE_BACK_MS_MAX = 120_000;
 const rateNames: ReadonlySet<string> = new Set(['limit', 'per']);
 
@@ -67,13 +73,13 @@ export function checkRate(rate: WorkRate): Rate {
   return { limit: checkCount('limit', rate.limit), perMs: durationMs('per', rate.per) };
 }
 
-/** One worker's use of the counter. `prefix` is that of the queue. */
+/** One worker's use of the counter. `prefix` is the queue's prefix. */
 export class RateCounter {
   readonly #deps: RecipeDeps;
   readonly #rate: Rate;
   /** About when the window ends. */
   #endMs = Number.NEGATIVE_INFINITY;
-  /** The room that the last claim has left. It saves a read. */
+  /** The room that the last claim has left. Remembering it saves a read. */
   #left = 0;
 
   constructor(deps: RecipeDeps, rate: Rate) {
@@ -87,7 +93,8 @@ export class RateCounter {
     const [key, left, isOpen] = [this.#key(prefix), this.#left, clock.nowMs() < this.#endMs];
     this.#left = 0;
     if (isOpen && left > 0) return left;
-    // An expired counter is deleted up to a heartbeat later. A read would wait for that, but a take begins a new window.
+    // An expired counter is deleted up to a heartbeat later. A read would wait for that, but a take begins a new
+    // window.
     const counter = isOpen ? await kv.get(key) : undefined;
     this.#endMs = clock.nowMs() + (counter?.ttlMs ?? this.#rate.perMs);
     // The take reports a value that is not a number.
@@ -113,9 +120,10 @@ export class RateCounter {
   }
 
   /**
-   * Resolves with the new value, if it has one. The next window must get nothing, however late the write arrives. That
-   * window has the same `createRevision` if it begins before the expired counter is deleted. So windows are told apart by
-   * their ends, and the write compares the revision whose end was checked.
+   * Subtracts the unused jobs, and resolves with the counter's new value, or with undefined after giving up. The next
+   * window must get nothing, however late the write arrives. That window has the same `createRevision` if it begins
+   * before the expired counter is deleted. So windows are told apart by their ends, and the write compares the revision
+   * whose end was checked.
    */
   async #subtract(key: string, { revision, unused }: Counted): Promise<number | undefined> {
     const { kv, clock, history, random } = this.#deps;

@@ -38,18 +38,18 @@ export interface Wish {
   readonly signal: AbortSignal | undefined;
   /** After this time, the caller gets TIMEOUT. */
   readonly limitMs?: number | undefined;
-  /** True for `work`, which must call {@link Taker.stoppedWorking}, and can do with slightly old knowledge. */
+  /** True for `work`, which must call {@link Taker.stoppedWorking}, and accepts a slightly old list of free jobs. */
   readonly isWorker: boolean;
-  /** How many callers come and go together with this one, including itself. */
+  /** How many callers come and go together, including this caller. */
   readonly concurrency: number;
 }
 
 interface Waiter extends Omit<Wish, 'endMs' | 'limitMs'> {
-  /** The number of the first catch-up that is recent enough for it. */
+  /** The number of the first catch-up that is recent enough for the waiter. */
   catchUp: number;
-  /** Whether a transaction is taking a job for it. */
+  /** Whether a transaction is taking a job for the waiter. */
   isServed: boolean;
-  /** Run when it leaves. */
+  /** These functions run when the waiter leaves. */
   readonly cleanUps: (() => void)[];
   readonly resolve: (hold: Hold | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -79,7 +79,10 @@ const PROBE_TIMEOUT_MS = 2_500;
 const NO_CLAIMS_MS = 1_000;
 /** With a rate, a claim that finds no room is empty instead of refused. This many in a row count as a refusal. */
 const EMPTY_CLAIMS_MAX = 8;
-/** The lease has ended, or another worker has used up the rate. The next round deals with both. */
+/**
+ * These codes say that the lease has ended, or that another worker has used up the rate. The next round deals with
+ * both.
+ */
 const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
 export class Taker {
@@ -90,11 +93,11 @@ export class Taker {
   readonly #repair: GroupRepair | undefined;
   readonly #rate: RateCounter | undefined;
   readonly #size: ClaimSize;
-  /** Only the loop changes these two, at the start of a round. */
+  /** Only the loop changes `#prefix` and `#free`, at the start of a round. */
   #prefix: string;
   #free: FreeJobs;
   #waiters = new Set<Waiter>();
-  /** Those whose time is over. They leave as soon as it is known that no job is free. */
+  /** The waiters whose time is over. They leave as soon as it is known that no job is free. */
   readonly #overdue = new Set<Waiter>();
   /** The jobs that `work` is running, by lease and name, each with its claim. */
   readonly #working = new Map<SharedLease, Map<string, Claim>>();
@@ -111,7 +114,10 @@ export class Taker {
   #wake: (() => void) | undefined = undefined;
   /** Ends the loop's wait for the running jobs. */
   #onIdle: (() => void) | undefined = undefined;
-  /** Catch-ups are numbered: the last that has begun, and the one that the latest waiter needs. */
+  /**
+   * Catch-ups are numbered. These fields name the last catch-up that has begun, and the catch-up that the latest waiter
+   * needs.
+   */
   #catchUp = 0;
   #catchUpNeeded = 0;
   #caughtUpMs = Number.NEGATIVE_INFINITY;
@@ -244,7 +250,7 @@ export class Taker {
     this.#probeLater(waiter);
   }
 
-  /** The loop's calls serve all waiters, so they can't have the time limit of one. */
+  /** The loop's calls serve all waiters, so they can't have the time limit of one waiter. */
   #probeLater(waiter: Waiter): void {
     this.#later(waiter, PROBE_EVERY_MS, () => {
       this.#deps.kv.get(this.#prefix, { timeoutMs: PROBE_TIMEOUT_MS }).then(
@@ -316,7 +322,7 @@ export class Taker {
     this.#catchUp += 1;
     const isWoken = this.#isWoken;
     this.#isWoken = false;
-    // Even an empty claim would count. But a caller whose time is over cannot wait to be woken.
+    // Even an empty claim would count against the rate. But a caller whose time is over cannot wait to be woken.
     if (isWoken || (this.#rate !== undefined && this.#overdue.size === 0)) return isWoken;
     if (this.attempts.leases.current !== undefined) return true;
     const { prefix } = rangeOf(this.#prefix);
@@ -335,7 +341,7 @@ export class Taker {
 
   /** Resolves when a job may be free, or a waiter needs a new round. */
   async #wait({ holds, blocked }: Outcome): Promise<void> {
-    // A claim also ends at 1 MiB, so only an empty one shows that no job is free.
+    // A claim also ends at 1 MiB, so only an empty claim shows that no job is free.
     if (holds.length > 0 && this.#overdue.size > 0) return;
     for (const waiter of this.#overdue) if (waiter.catchUp <= this.#catchUp) this.#leave(waiter).resolve(undefined);
     if (this.#waiters.size === 0 || this.#catchUpNeeded > this.#catchUp) return;
@@ -371,7 +377,7 @@ export class Taker {
     return (isOld && !this.#isClaiming) || this.#catchUpNeeded > this.#catchUp;
   }
 
-  /** Keeps up to two takes in flight. None is left at its end, so lists and watches never race with them. */
+  /** Keeps up to two takes in flight. No take is left when this ends, so lists and watches never race with takes. */
   async #serve(expectsFew: boolean): Promise<void> {
     const lease = await this.attempts.leases.next(this.#prefix);
     if (!this.#isClaiming) await this.#free.first(CLAIM_KEYS_MAX);
@@ -380,7 +386,7 @@ export class Taker {
     if (this.#isClaiming && max < this.#waiters.size && this.#unserved(1)[0]?.isWorker === true) {
       const serving = this.#send(lease, max);
       await serving?.done;
-      // The wait ends at once if more jobs are free. Otherwise it saves an empty claim.
+      // The wait ends at once if more jobs are free. Otherwise the wait saves an empty claim.
       this.#shortage ??= await serving?.take.outcome.then((outcome) =>
         outcome.holds.length > 0 ? outcome : undefined,
       );
@@ -399,7 +405,7 @@ export class Taker {
         [earlier, later] = [later, undefined];
       }
     } finally {
-      // After an error, the first one is reported.
+      // The later take may fail, too, but only the first error is reported.
       await Promise.allSettled([later?.done]);
     }
   }
@@ -420,7 +426,9 @@ export class Taker {
     this.#noClaimsUntilMs = this.#deps.clock.nowMs() + NO_CLAIMS_MS;
   }
 
-  /** Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or none should follow. */
+  /**
+   * Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or no take should follow.
+   */
   async #sendWhenFull(lease: SharedLease, size: number, earlier: Serving): Promise<Serving | undefined> {
     while (
       !earlier.isDone &&
