@@ -35,7 +35,7 @@ test('a value that was read does not keep the network buffer in memory', () => {
     modRevision: 1,
     version: 1,
     revision: 1,
-    more: false,
+
     ttlMs: 0,
   };
   const { value } = keyValueOf(meta.key, { ...meta, value: chunk.subarray(7, 17) });

@@ -2,7 +2,8 @@
  * What a client needs from its environment: clock, random numbers, connections. The real ones are in `src/node`; the
  * simulator passes its own. Types only.
  */
-import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { GetRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { GetAnswer } from './key-value.js';
 
 /** A timer. `cancel` is idempotent, and has no effect after the timer has run. */
 export interface Scheduled {
@@ -79,7 +80,7 @@ export interface Channel {
    */
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array>;
   /** Only a node in this process has it: `unary` for a get, without a message. The caller must copy the value. @internal */
-  get?(request: GetRequest, options: AttemptOptions): Promise<GetResponse>;
+  get?(request: GetRequest, options: AttemptOptions): Promise<GetAnswer>;
   /** One request, many responses. Leaving the loop, or aborting the signal, ends the call. */
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array>;
   /** From now on several keyspaces use this channel, so calls that stall must not keep others waiting. Optional. */

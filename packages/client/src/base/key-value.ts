@@ -172,10 +172,10 @@ export function ownRow(row: KeyValue): KeyValue {
   return new KeyValue(row.key, row.value, row, row.revision).withStrictJson(row);
 }
 
+/** The response to a get, without the fields for lists. @internal */
+export type GetAnswer = Omit<GetResponse, 'more' | 'expiresAtMs' | 'hasLease'>;
+
 /** Copies the value, because a view of it would keep the whole response in memory. */
-export function keyValueOf(
-  key: Uint8Array,
-  response: Omit<GetResponse, 'expiresAtMs' | 'hasLease' | 'isBusy'>,
-): KeyValue {
+export function keyValueOf(key: Uint8Array, response: Omit<GetAnswer, 'isBusy'>): KeyValue {
   return new KeyValue(key, copyOf(response.value), response, response.revision, response.ttlMs);
 }

@@ -5,11 +5,11 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { TxnRequest, TxnResponse } from '@kvorum/protocol/kvorum/v1/txn.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientError } from '../base/errors.js';
+import type { GetAnswer } from '../base/key-value.js';
 import type { Endpoint, LaneIndex } from '../servers/endpoint.js';
 import {
   Consistency,
   type CountResponse,
-  type GetResponse,
   type ListPageResponse,
   type ListRequest,
 } from '@kvorum/protocol/kvorum/v1/read.js';
@@ -106,7 +106,7 @@ export interface GetOperation extends OperationBase {
   readonly key: Uint8Array;
   readonly read: ReadFields;
   /** Gets are sent with `allowMissing`, so a missing key is answered with the version 0. */
-  readonly resolve: (response: GetResponse) => void;
+  readonly resolve: (response: GetAnswer) => void;
 }
 
 /** The request of a write, as in the protocol. The keyspace and the session are filled in before each attempt. */

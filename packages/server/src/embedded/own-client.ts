@@ -16,7 +16,8 @@ import {
   Status,
 } from '@kvorum/grpc';
 import { historyIdHeader } from '@kvorum/protocol';
-import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { GetRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { GetAnswer } from '@kvorum/client/internal/base/key-value.js';
 import { resolveClientOptions, type ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { kvStatus } from '../api/grpc/kv-errors.js';
 import { getResponse, kvRows } from '../api/grpc/kv-service-table.js';
@@ -115,10 +116,7 @@ class OwnChannel implements Channel {
   }
 
   /** The steps of {@link unary} that matter in this process: the gate, and `execute`. */
-  async get(
-    request: GetRequest,
-    { timeoutMs, answerMarginMs = 0, historyId = 0 }: AttemptOptions,
-  ): Promise<GetResponse> {
+  async get(request: GetRequest, { timeoutMs, answerMarginMs = 0, historyId = 0 }: AttemptOptions): Promise<GetAnswer> {
     const { execute, gate } = this.#deps;
     const { keyspace, key } = request;
     const leftMs = timeoutMs === undefined ? undefined : timeoutMs - answerMarginMs;

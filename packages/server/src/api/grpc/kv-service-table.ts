@@ -2,6 +2,7 @@
  * The methods of kvorum.v1.KV. Byte fields of a unary request are only valid until the first `await`, so fields that
  * are needed later are copied.
  */
+import type { GetAnswer } from '@kvorum/client/internal/base/key-value.js';
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { SESSION_IDLE_MS, SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import { type Init, KvorumError, errorDetail, grpcStatus } from '@kvorum/protocol';
@@ -108,7 +109,7 @@ function getKey(request: GetRequest, call: MethodCall, budget?: GetOptions['budg
   const options = { consistency, maxStalenessMs, revision, budget };
   const { allowMissing } = request;
   const { isBusy } = call;
-  const respond = (result: GetResult): GetResponse => {
+  const respond = (result: GetResult): GetAnswer => {
     if (result.kv === undefined && !allowMissing) throw keyNotFound(result.revision);
     return getResponse(result, isBusy);
   };
@@ -203,22 +204,10 @@ function failedResult(error: KvorumError): Init<BatchResult> {
 
 const noRow = { key: EMPTY_BYTES, value: EMPTY_BYTES, createRevision: 0, modRevision: 0, version: 0 };
 
-/** It has all fields, because the client of an embedded node gets it without encoding. */
-export function getResponse({ kv, revision, ttlMs = 0 }: GetResult, isBusy = false): GetResponse {
+/** A missing key has all fields, too, because the client of an embedded node gets them without encoding. */
+export function getResponse({ kv, revision, ttlMs = 0 }: GetResult, isBusy = false): GetAnswer {
   const { key, value, createRevision, modRevision, version } = kv ?? noRow;
-  return {
-    key,
-    value,
-    createRevision,
-    modRevision,
-    version,
-    revision,
-    ttlMs,
-    isBusy,
-    more: false,
-    expiresAtMs: 0,
-    hasLease: false,
-  };
+  return { key, value, createRevision, modRevision, version, revision, ttlMs, isBusy };
 }
 
 /** The key did not exist at `revision`. */
