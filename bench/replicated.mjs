@@ -19,9 +19,9 @@ const JOB = { to: 'ann@example.org', text: 'x'.repeat(200) };
 const IN_FLIGHT = [1, 50];
 /** The concurrency of a worker, and the jobs that it gets for each 100 ms of `--ms`. */
 const WORKERS = [
-  [1, 40],
-  [50, 500],
-  [500, 1_000],
+  [1, 25],
+  [50, 400],
+  [500, 600],
 ];
 /** The loads on keys: a title, and call number `n` to a system. */
 const CALLS = {
