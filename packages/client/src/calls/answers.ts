@@ -56,6 +56,8 @@ export function deliverResult(operation: Operation, result: BatchResult): Failur
   if (operation.kind === 'get' && result.get !== undefined) operation.resolve(result.get);
   else if (operation.kind === 'write' && written !== undefined) operation.resolve(written);
   else if (operation.kind === 'list' && listed !== undefined) operation.resolve(listed);
+  else if (operation.kind === 'single' && result.keepAliveLease !== undefined)
+    operation.resolve(kvMethods.keepAliveLease.response.encode(result.keepAliveLease));
   else return wrongResult(operation);
   return undefined;
 }

@@ -59,9 +59,8 @@ export function laneQueues(operationsMax: number, sessions: SessionSource | unde
     mayNumber: () => singlesAhead < SINGLES_AHEAD_MAX || writes.length === 0,
     onNumbered: () => (singlesAhead = writes.length === 0 ? 0 : singlesAhead + 1),
   });
-  const alone = (): CallQueue => new CallQueue(1, undefined);
-  const lists = (): CallQueue => new CallQueue(operationsMax, undefined);
-  return [writes, queue(), queue(), queue(), singles, alone(), lists(), lists(), lists(), alone()];
+  const plain = (max = operationsMax): CallQueue => new CallQueue(max, undefined);
+  return [writes, queue(), queue(), queue(), singles, plain(), plain(), plain(), plain(), plain(1)];
 }
 
 /** How a queue shares the sequence numbers of a session with another. */
@@ -144,6 +143,8 @@ export class CallQueue {
       const bytes = batch.bytes + CALL_BYTES + bytesOf(operation);
       const steps = batch.steps + ((operation.kind === 'write' && operation.spans?.length) || 1);
       if (operations.length > 0 && (operation.isAlone || bytes > BATCH_BYTES_MAX || steps > this.#operationsMax)) break;
+      // The time limit of the first keep-alive decides when the message leaves a silent server.
+      if (operation.kind === 'single' && operation.timeoutMs !== (operations[0] ?? operation).timeoutMs) break;
       if (operation.kind !== 'get' && !this.#stamp(operation)) return;
       queue.shift();
       operations.push(operation);

@@ -51,7 +51,7 @@ function batchOperation(operation: Operation, keyspace: string): Init<BatchOpera
         ? { listPage: listRequest(operation) }
         : { count: listRequest(operation) };
     case 'single':
-      throw new Error(`${operation.path} can't be batched`);
+      return { keepAliveLease: operation.keepAlive?.(keyspace) };
   }
 }
 

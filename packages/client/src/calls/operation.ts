@@ -73,7 +73,7 @@ interface OperationBase {
   isInFlight: boolean;
   /** An earlier attempt may have been carried out, or still may be. */
   isMaybeDone: boolean;
-  /** The call must be sent alone, because its batch was too large. */
+  /** The call must be sent alone, because no batch can have it, or its batch was too large. */
   isAlone: boolean;
   attempts: number;
   /** How many of them needed more time than they had. */
@@ -153,13 +153,15 @@ export interface WriteOperation<Response = unknown> extends OperationBase {
   resolve(response: Response): void;
 }
 
-/** A call for leases. It is not batched. */
+/** A call for leases. Only keep-alives are batched. */
 export interface SingleOperation extends OperationBase {
   readonly kind: 'single';
   /** The lease, which decides the slot, or the slot itself. Undefined if the call is about all slots. */
   readonly target: bigint | undefined;
   readonly path: string;
   readonly encode: (keyspace: string) => Uint8Array;
+  /** Only of a keep-alive: its request, for a batch. */
+  readonly keepAlive?: ((keyspace: string) => BatchOperation['keepAliveLease']) | undefined;
   /** Throws if the response can't be decoded. */
   readonly resolve: (response: Uint8Array) => void;
 }
@@ -202,7 +204,7 @@ type Given<Kind> = Omit<Kind, Exclude<keyof OperationBase, 'lane' | 'timeoutMs' 
 export function newOperation<Kind extends Operation>(given: Given<Kind>): Kind;
 export function newOperation(given: Readonly<Record<string, unknown>>): Record<keyof OperationBase, unknown> {
   const { kind, lane, timeoutMs, resolve, reject, key, read, method, request, target, path, encode } = given;
-  const { isOrdered = false, spans, list, closer } = given;
+  const { isOrdered = false, spans, list, closer, keepAlive } = given;
   const operation = {
     kind,
     lane,
@@ -216,6 +218,7 @@ export function newOperation(given: Readonly<Record<string, unknown>>): Record<k
     target,
     path,
     encode,
+    keepAlive,
     isOrdered,
     spans,
     list,
@@ -224,7 +227,7 @@ export function newOperation(given: Readonly<Record<string, unknown>>): Record<k
     isSettled: false,
     isInFlight: false,
     isMaybeDone: false,
-    isAlone: false,
+    isAlone: kind === 'single' && keepAlive === undefined,
     attempts: 0,
     shortAttempts: 0,
     staleAnswers: 0,

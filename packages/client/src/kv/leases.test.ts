@@ -7,6 +7,7 @@ import type { Client } from '../client.js';
 import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { type Fate, FakeCluster } from '../testing/fake-cluster.js';
+import type { Lease } from './leases.js';
 
 const addresses = ['a:1', 'b:1', 'c:1'];
 
@@ -40,7 +41,7 @@ async function start(): Promise<Rig> {
     fate: () => 'ok',
   };
   cluster.fate = ({ address, method }) => {
-    if (!method.endsWith('Lease')) return 'ok';
+    if (!method.endsWith('Lease') && method !== 'Batch') return 'ok';
     calls.push({ atMs: clock.nowMs(), what: `${address} ${method}` });
     return rig.fate(address, method);
   };
@@ -278,16 +279,52 @@ test('the ttl of a slowly created lease counts from the attempt that was answere
   await clock.until(rig.client.close());
 });
 
-test('many leases have one timer or call each, and leases with the same ttl share a timer for their calls', async () => {
+test('a lease that is gone ends alone, although its keep-alive shares a message', async () => {
+  const { cluster, client, seen } = await start();
+  const leases = await cluster.clock.until(Promise.all([1, 2, 3].map(() => client.lease({ ttl: '9s' }))));
+  cluster.store.leases.delete(leases[1]?.id ?? 0n);
+  seen();
+  await cluster.clock.advance(6_010);
+  assert.deepEqual(seen(), ['2999 a:1 Batch', '5999 a:1 Batch']);
+  assert.deepEqual(
+    leases.map(({ signal }) => signal.reason?.code),
+    [undefined, 'LEASE_NOT_FOUND', undefined],
+  );
+  await cluster.clock.until(client.close());
+});
+
+test('a short lease leaves a silent server in time, although a long one is due with it', async () => {
+  const rig = await start();
+  const { clock } = rig.cluster;
+  const grant = (ttl: string) => clock.until(Promise.all([1, 2].map(() => rig.client.lease({ ttl }))));
+  // Both are due 30 s after the start of the clock.
+  await grant(`${3 * (30_000 - clock.nowMs())}ms`);
+  await clock.advance(29_700 - clock.nowMs());
+  const short = await grant('900ms');
+  rig.seen();
+  rig.fate = (address) => (address === 'a:1' ? 'silent' : 'ok');
+  await clock.advance(2_000);
+  assert.deepEqual(
+    short.map(({ signal }) => signal.aborted),
+    [false, false],
+  );
+  await clock.until(rig.client.close());
+});
+
+test('leases that were granted at different times share their timers and messages', async () => {
   const { cluster, client, seen } = await start();
   const { clock } = cluster;
   const before = clock.timers;
-  const leases = await clock.until(Promise.all(Array.from({ length: 1_000 }, () => client.lease({ ttl: '9s' }))));
-  assert.ok(clock.timers <= before + leases.length + 2);
+  const leases: Lease[] = [];
+  for (let at = 0; at < 1_000; at += 1) {
+    leases.push(await clock.until(client.lease({ ttl: '9s' })));
+    await clock.advance(2);
+  }
   seen();
-  await clock.advance(3_010);
-  assert.equal(seen().length, leases.length);
-  assert.ok(clock.timers <= before + leases.length + 3);
+  await clock.advance(9_000);
+  const messages = seen();
+  assert.ok(messages.length <= 33 && clock.timers <= before + 14, `${messages}; ${clock.timers} timers`);
+  assert.ok(leases.every(({ signal }) => !signal.aborted));
   await clock.until(client.close());
   assert.ok(leases.every(({ signal }) => signal.aborted));
   assert.equal(leases[0]?.signal.reason.message, 'the client is closed');

@@ -7,11 +7,14 @@
  * other nodes. If a node answers that this was too short, the next attempt gets twice as long. Attempts never overlap,
  * so an answer belongs to the latest. If every answer takes longer than about a quarter of the ttl, the lease is lost.
  *
+ * Keep-alives that are due at nearly the same time share a message.
+ *
  * Longer than 400 lines because the grant of a lease and its keep-alives share their margins of time.
  */
 import { slotCount, slotOf } from '@kvorum/protocol';
 import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { KeepAliveLeaseRequest } from '@kvorum/protocol/kvorum/v1/lease.js';
 import type { Bytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
@@ -432,11 +435,13 @@ class KeptLease implements Lease {
   ): Promise<Moment> {
     const { clock, verbs } = this.#deps;
     let sent = now(clock);
-    const encode = (keyspace: string): Uint8Array => {
+    const fieldsOf = (keyspace: string): KeepAliveLeaseRequest => {
       sent = now(clock);
-      return request.encode({ keyspace, lease: this.id });
+      return { keyspace, lease: this.id };
     };
-    await singleCall(verbs, { path, encode, target: this.id }, options);
+    const encode = (keyspace: string): Uint8Array => request.encode(fieldsOf(keyspace));
+    const keepAlive = path === kvMethods.keepAliveLease.path ? fieldsOf : undefined;
+    await singleCall(verbs, { path, encode, keepAlive, target: this.id }, options);
     return sent;
   }
 }

@@ -1,4 +1,4 @@
-/** Calls for leases, and transactions that only read. Each has its own message, and is safe to repeat. */
+/** Calls for leases, and transactions that only read. Each is safe to repeat, and only keep-alives share a message. */
 import { newCall } from '../base/caller-line.js';
 import { newOperation, type SingleOperation } from '../calls/operation.js';
 import { Lane } from '../servers/endpoint.js';
@@ -8,7 +8,7 @@ import type { VerbDeps } from './verb-deps.js';
 /** Resolves with the encoded response. */
 export function singleCall(
   deps: VerbDeps,
-  { target, path, encode }: Pick<SingleOperation, 'path' | 'encode' | 'target'>,
+  { target, path, encode, keepAlive }: Pick<SingleOperation, 'path' | 'encode' | 'keepAlive' | 'target'>,
   options: CallOptions,
 ): Promise<Uint8Array> {
   return newCall((resolve, reject) => {
@@ -19,6 +19,7 @@ export function singleCall(
       target,
       path,
       encode,
+      keepAlive,
       timeoutMs,
       resolve,
       reject,

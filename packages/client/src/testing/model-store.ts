@@ -95,9 +95,8 @@ export class ModelStore {
         return kvMethods.grantLease.response.encode({ lease, ttlMs });
       }
       case kvMethods.keepAliveLease.path: {
-        const ttlMs = this.leases.get(kvMethods.keepAliveLease.request.decode(request).lease);
-        if (ttlMs === undefined) throw new KvorumError('LEASE_NOT_FOUND', 'no such lease', { mayHaveHappened: false });
-        return kvMethods.keepAliveLease.response.encode({ ttlMs });
+        const { keepAliveLease = {} } = good(this.#keepAlive(kvMethods.keepAliveLease.request.decode(request).lease));
+        return kvMethods.keepAliveLease.response.encode(keepAliveLease);
       }
       case kvMethods.revokeLease.path:
         if (this.leases.delete(kvMethods.revokeLease.request.decode(request).lease)) return new Uint8Array(0);
@@ -147,13 +146,21 @@ export class ModelStore {
       .filter((key) => key.startsWith(begin) && key >= from && (to === '' || key < to));
   }
 
-  #result({ get, set, delete: delete_, increment, txn, listPage, count }: BatchOperation): Init<BatchResult> {
+  #keepAlive(lease: bigint): Outcome {
+    const ttlMs = this.leases.get(lease);
+    if (ttlMs === undefined) return new KvorumError('LEASE_NOT_FOUND', 'no such lease', { mayHaveHappened: false });
+    return { keepAliveLease: { ttlMs } };
+  }
+
+  #result(operation: BatchOperation): Init<BatchResult> {
+    const { get, set, delete: delete_, increment, txn, listPage, count, keepAliveLease } = operation;
     if (listPage !== undefined) return { listPage: this.#page(listPage) };
     if (count !== undefined) return { count: { count: this.#keysIn(count).length } };
     const write = set ?? delete_;
     let outcome: Outcome;
     if (increment !== undefined) outcome = this.#increment(increment);
     else if (txn !== undefined) outcome = this.#setAll(txn);
+    else if (keepAliveLease !== undefined) outcome = this.#keepAlive(keepAliveLease.lease);
     else outcome = write === undefined ? this.#read(get?.key ?? new Uint8Array(0)) : this.#write(write);
     if (!(outcome instanceof KvorumError)) return outcome;
     const { code, message } = grpcStatus(outcome);
