@@ -112,12 +112,16 @@ export class Closer {
   }
 
   #listen(isOver: boolean, listenersOf: (closer: Closer) => Listeners, end: () => void): () => void {
+    let listener: typeof end | undefined = end;
     const stop = (): void => {
+      // The former tables of a long-lived set keep its deleted items until a full garbage collection.
+      listener = undefined;
       for (const closer of this.#chain) listenersOf(closer).delete(run);
     };
     const run = (): void => {
+      const last = listener;
       stop();
-      end();
+      last?.();
     };
     if (isOver) end();
     else for (const closer of this.#chain) listenersOf(closer).add(run);
