@@ -64,6 +64,13 @@ export class Comparisons {
     return found === undefined ? 'notANumber' : isResult(compare.result, order(found, operandOf(compare)));
   }
 
+  /** The verdicts if none of the ranges has a key, as when a lock is free. That needs no pass, which costs more than a put. */
+  verdictsIfEmpty(compares: readonly RangedCompare[]): ReadonlyMap<Compare, Verdict> | undefined {
+    const { index } = this.#state;
+    if (compares.some(({ key, rangeEnd }) => index.seek(key) && index.isBelow(limitOf(rangeEnd)))) return undefined;
+    return new Map(compares.map((compare) => [compare, holdsForRow(compare, undefined)]));
+  }
+
   /**
    * A comparison holds if it does for each key in its range. An empty range counts as a key that doesn't exist. Pauses
    * when the budget is used up.

@@ -86,7 +86,11 @@ export class TransactionRunner {
    */
   run(transaction: Transaction): Result | Task<Result> {
     this.#located = undefined;
-    return hasRanged(transaction) ? this.#compareRanges(transaction) : this.#execute(transaction);
+    if (!hasRanged(transaction)) return this.#execute(transaction);
+    const verdicts = this.#comparisons.verdictsIfEmpty(rangedIn(transaction));
+    if (verdicts === undefined) return this.#compareRanges(transaction);
+    this.#ofRanges = verdicts;
+    return this.#execute(transaction);
   }
 
   *#compareRanges(transaction: Transaction): Task<Result> {
