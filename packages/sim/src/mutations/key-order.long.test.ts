@@ -14,6 +14,7 @@ for (const [mutation, checker] of [
   ['listDoesNotWait', 'order of reads'],
   ['unknownWriteForgotten', 'order of writes'],
   ['childOpensNewSession', 'order of writes'],
+  ['refusedKeysCounted', 'many keys'],
 ] as const) {
   test(`the checker "${checker}" finds ${mutation}`, async () => {
     // A write in the wrong place can show first in a read.

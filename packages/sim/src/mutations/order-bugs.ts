@@ -24,6 +24,17 @@ export const orderBugs = {
       },
     ],
   },
+  refusedKeysCounted: {
+    story: 'client: setMany counts the keys of a refused transaction as written',
+    changes: [
+      {
+        file: 'client/src/kv/write-many.ts',
+        find: 'if (!(await writeTogether(command, deps)))',
+        replace:
+          'if (planted) { if (!(await writeTogether(command, deps))) for (const { key } of command) deps.onDone(key); } else if (!(await writeTogether(command, deps)))',
+      },
+    ],
+  },
   writePassesGet: {
     story: 'client: a write does not wait for the gets that are on their way',
     changes: [{ file: KEY_ORDER, find: 'if (key.reads > 0)', replace: 'if (!planted && key.reads > 0)' }],

@@ -119,6 +119,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   watchResumedInOtherHistory: replaced,
   writeResentInOtherHistory: replaced,
   restoreKeepsRevision: replaced,
+  refusedKeysCounted: { orderPrograms: 1, manyKeys: 1, shards: 1, rightsEveryMs: 1, faults: [], faultsMs: 40_000 },
   mirrorKeepsOldKeys: { ...replaced, replacements: 1, mirrors: 1 },
   branchNotBegun: { ...replaced, replacements: 1, mirrors: 1 },
   caughtUpAtStart: { ...fewFeatures, ...three, apiClients: 1, mirrors: 1, faults: ['isolateLeader'], faultsMs: 10_000 },
