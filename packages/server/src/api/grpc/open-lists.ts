@@ -17,7 +17,7 @@ import { ignore } from '../../service/streams.js';
 /** A list of one shard keeps no rows while it waits. */
 export const OPEN_LISTS_MAX = 1_024;
 /** A list of several slots keeps a page of each shard. It counts once for each so many bytes, up to a maximum. */
-export const BYTES_PER_WEIGHT = 128 * 1024;
+export const BYTES_PER_WEIGHT = 64 * 1024;
 export const WEIGHT_MAX = 32;
 
 export interface OpenList extends Pick<PagedList, 'markFinal'> {

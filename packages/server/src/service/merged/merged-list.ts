@@ -4,9 +4,10 @@
  * shard. These begin small and grow, so it reads little more than its reader takes. One such page can last for long, so the list tells that shard meanwhile that it advances.
  */
 import { assert } from '@kvorum/core/base/assert.js';
-import { compareBytes } from '@kvorum/core/base/bytes.js';
+import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { countBelow } from '@kvorum/core/kv/transaction.js';
-import { keyAfter } from '@kvorum/protocol';
+import { keyAfter, ProtoReader } from '@kvorum/protocol';
+import { readRow } from '@kvorum/protocol/kvorum/v1/read.js';
 import { ADVANCE_MS } from '../../compaction/limits.js';
 import type { Clock } from '../../env/env.js';
 import { halvesOf } from '../../registry/placement.js';
@@ -19,7 +20,6 @@ import {
   PART_GROWTH,
   packRows,
   type RowPage,
-  unpackRows,
 } from '../list-pages.js';
 import { ignore } from '../streams.js';
 import { cursorAt, positionsIn, type Slots } from './cursor.js';
@@ -32,8 +32,7 @@ export const MERGED_BYTES_KEPT = 4 * 1024 * 1024;
 /** With a limit, a shard's page has twice its share of the rows and this many more, so that one page mostly suffices. */
 const SPARE_ROWS = 8;
 
-/** About the memory of a decoded row besides its bytes, and of a shard's open list. */
-const DECODED_ROW_BYTES = 300;
+/** About the memory of a shard's open list, besides its page. */
 const PART_BYTES = 3 * 1024;
 
 export async function mergedList(
@@ -163,8 +162,9 @@ class Part {
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** When its shard last heard of it. */
   #heardMs = 0;
-  #rows: readonly KeyValue[] = [];
-  #at = 0;
+  /** Only the next row is decoded. Decoded rows take several times their bytes, and many are never used. */
+  #row: KeyValue | undefined;
+  #rest: ProtoReader | undefined;
   #nextKey: Uint8Array | undefined;
   #pageBytes = 0;
   #ahead: Promise<IteratorResult<RowPage>> | undefined;
@@ -178,25 +178,22 @@ class Part {
 
   /** No row that is left comes before this key. Undefined at the end. */
   get key(): Uint8Array | undefined {
-    return this.#rows[this.#at]?.key ?? this.#nextKey;
+    return this.#row?.key ?? this.#nextKey;
   }
 
   get needsPage(): boolean {
-    return this.#at >= this.#rows.length && this.#nextKey !== undefined;
+    return this.#row === undefined && this.#nextKey !== undefined;
   }
 
   /** With the page that it has asked for. */
   get keptBytes(): number {
-    const bytes = this.#pageBytes + this.#rows.length * DECODED_ROW_BYTES;
-    return PART_BYTES + bytes * (this.#ahead === undefined ? 1 : 1 + PART_GROWTH);
+    return PART_BYTES + (this.#rest?.end ?? 0) * (this.#ahead === undefined ? 1 : 1 + PART_GROWTH);
   }
 
   /** Returns the bytes of the row. */
   moveRowTo(page: KeyValue[]): number {
-    const row = this.#rows[this.#at];
-    this.#at += 1;
-    // The page may have a large value.
-    if (this.#at >= this.#rows.length) this.#rows = [];
+    const row = this.#row;
+    this.#decodeRow();
     assert(row !== undefined, 'a part in the queue has a row, or needs a page');
     page.push(row);
     return row.key.length + row.value.length;
@@ -226,10 +223,19 @@ class Part {
     this.pagesRead += 1;
     const next = await (this.#ahead ?? this.#pages.next());
     this.#ahead = undefined;
-    this.#pageBytes = next.done === true ? 0 : next.value.bytes;
-    this.#rows = next.done === true ? [] : unpackRows(next.value);
-    this.#at = 0;
-    this.#nextKey = next.done === true ? undefined : next.value.nextKey;
+    const page = next.done === true ? undefined : next.value;
+    this.#pageBytes = page?.bytes ?? 0;
+    this.#nextKey = page?.nextKey;
+    this.#rest = page && new ProtoReader(page.rows);
+    if (page !== undefined) page.rows = EMPTY_BYTES;
+    this.#decodeRow();
+  }
+
+  #decodeRow(): void {
+    // The page may have a large value.
+    if (this.#rest?.at === this.#rest?.end) this.#rest = undefined;
+    this.#rest?.tag();
+    this.#row = this.#rest?.message(readRow);
   }
 
   /** Unless the merged list is complete, the shard holds the revision for a reader that continues it. */
