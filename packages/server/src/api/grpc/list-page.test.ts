@@ -98,6 +98,20 @@ for (const keyspace of ['', 'sharded']) {
   });
 }
 
+for (const keyspace of ['', 'sharded']) {
+  test(`the pages of a list grow gradually, also if the node has closed it: ${keyspace || 'default'}`, async (t) => {
+    const { page } = await start(t, 1_000, 1_000, keyspace);
+    const sizes: number[] = [];
+    for (let request = { ...all, keyspace, pageBytes: 32 * 1024 }; sizes.length < 5;) {
+      const last = await page(request);
+      sizes.push(2 ** Math.round(Math.log2(last.rows.length / 1024)));
+      request = { ...requestAfter(request, last), pageBytes: 0 };
+      await page({ ...request, close: true });
+    }
+    assert.deepEqual(sizes, [32, 64, 128, 256, 256]);
+  });
+}
+
 test('a serializable list that is opened again asks a quorum only if the node lacks its revision', async (t) => {
   const { execute } = await start(t, 1, 1);
   for (const isBehind of [false, true]) {

@@ -11,7 +11,7 @@ import { operations } from '../../service/operations/operations.js';
 import { answerFull } from '../../service/public-errors.js';
 import { listOptions } from './list.js';
 import type { MethodCall } from './method-row.js';
-import { closeList, type OpenList } from './open-lists.js';
+import { closeList, type OpenList, pageBytesAfter } from './open-lists.js';
 import { readOptions } from './requests.js';
 
 /** What the pages of a batch share. */
@@ -70,7 +70,7 @@ export async function listPage(
       list.markFinal?.();
       return page;
     }
-    page.pageToken = call.openLists.newToken();
+    page.pageToken = call.openLists.newToken(page.rows.length);
     call.openLists.keep(list, call.caller, requestAfter(request, page), call.server.connection, page.keptBytes);
     list = undefined;
     return page;
@@ -93,7 +93,8 @@ async function pageOfKeys(
 }
 
 async function open(request: ListRequest, call: MethodCall, batch: BatchLimits | undefined): Promise<OpenList> {
-  const firstBytes = Math.min(request.pageBytes || PAGE_BYTES_MAX, batch?.pageBytes ?? PAGE_BYTES_MAX, PAGE_BYTES_MAX);
+  const wantedBytes = request.pageBytes || pageBytesAfter(request.pageToken);
+  const firstBytes = Math.min(wantedBytes, batch?.pageBytes ?? PAGE_BYTES_MAX, PAGE_BYTES_MAX);
   const options = { ...listOptions(request), page: { ...fullPages, firstBytes, endsAtLimit: true } };
   const {
     cursor = '',

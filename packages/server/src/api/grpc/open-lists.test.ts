@@ -10,16 +10,18 @@ function start() {
   const lists = new OpenLists(clock);
   const closed: number[] = [];
   const final: number[] = [];
+  let count = 0;
   const keep = (cursor = '', connection = {}, keptBytes = 0) => {
-    const request = { ...decodeListRequest(new Uint8Array(0)), pageToken: lists.newToken() };
+    const number = ++count;
+    const request = { ...decodeListRequest(new Uint8Array(0)), pageToken: lists.newToken(0) };
     const pages = {
       next: () => assert.fail(),
       async return() {
-        closed.push(request.pageToken);
+        closed.push(number);
         return { done: true, value: undefined } as const;
       },
     };
-    const markFinal = () => void final.push(request.pageToken);
+    const markFinal = () => void final.push(number);
     lists.keep({ revision: 1, cursor, pages, markFinal }, { userId: 1 }, request, connection, keptBytes);
     return request;
   };

@@ -11,7 +11,7 @@ import { encodeListRequest, type ListRequest } from '@kvorum/protocol/kvorum/v1/
 import { HELD_MS_MAX, IDLE_MS } from '../../compaction/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
 import type { Caller } from '../../rights/caller.js';
-import type { PagedList, RowPage } from '../../service/list-pages.js';
+import { PAGE_BYTES_MAX, type PagedList, type RowPage } from '../../service/list-pages.js';
 import { ignore } from '../../service/streams.js';
 
 /** A list of one shard keeps no rows while it waits. */
@@ -19,6 +19,8 @@ export const OPEN_LISTS_MAX = 1_024;
 /** A list of several slots keeps a page of each shard. It counts once for each so many bytes, up to a maximum. */
 export const BYTES_PER_WEIGHT = 64 * 1024;
 export const WEIGHT_MAX = 32;
+/** A token can name this many sizes of a page. Each is half of the one before. */
+const PAGE_SIZES = 4;
 
 export interface OpenList extends Pick<PagedList, 'markFinal'> {
   readonly revision: number;
@@ -49,10 +51,14 @@ export class OpenLists {
     this.#clock = clock;
   }
 
-  /** Each page has its own, so a request that is sent twice skips no rows. */
-  newToken(): number {
-    this.#lastToken += 1;
-    return this.#lastToken;
+  /**
+   * Each page has its own token, so a request that is sent twice skips no rows. The token also names the size of the
+   * next page, so a list that is opened again reads no more than it would have. An empty page has left out a large value.
+   */
+  newToken(pageBytes: number): number {
+    const halvings = pageBytes === 0 ? 0 : Math.round(Math.log2(PAGE_BYTES_MAX / (2 * pageBytes)));
+    this.#lastToken += PAGE_SIZES;
+    return this.#lastToken + Math.min(Math.max(halvings, 0), PAGE_SIZES - 1);
   }
 
   /** Keeps the list until this caller sends this request. */
@@ -109,6 +115,11 @@ export class OpenLists {
     waiting.timer.cancel();
     return waiting.list;
   }
+}
+
+/** The size of the page that follows a token. It is the largest size if there is no token. */
+export function pageBytesAfter(token: number): number {
+  return PAGE_BYTES_MAX >> (token % PAGE_SIZES);
 }
 
 export function closeList(list: OpenList | undefined): void {
