@@ -38,6 +38,8 @@ export interface ImportFlags extends ClientFlags, SourceFlags, ServerFlags, Writ
 
 /** How many keys of each kind a dry run names. */
 const EXAMPLES_MAX = 10;
+/** A step of 4,096 keys fills up to this many batches. They leave together, so that a far cluster costs one round trip. */
+const BATCHES_OF_STEP = 32;
 
 export async function runImport(terminal: Terminal, from: string, flags: ImportFlags): Promise<void> {
   refuseBucket(from);
@@ -50,7 +52,8 @@ export async function runImport(terminal: Terminal, from: string, flags: ImportF
     return progress;
   };
   // With a session, writes are sent again after the loss of a node.
-  const client = await openClient(terminal, flags, { timeoutMs: flags.timeout ?? TRANSFER_TIMEOUT_MS });
+  const timeoutMs = flags.timeout ?? TRANSFER_TIMEOUT_MS;
+  const client = await openClient(terminal, flags, { timeoutMs, maxBatchesInFlight: BATCHES_OF_STEP });
   let source: Source | undefined;
   try {
     let total: number;

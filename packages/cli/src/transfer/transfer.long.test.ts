@@ -1,9 +1,12 @@
 /** Exports and imports against a real node. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { rightsOf } from '@kvorum/client/internal/testing/guarded-node.js';
+import { untilCount } from '@kvorum/client/internal/testing/programs.js';
 import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
@@ -127,6 +130,32 @@ test('an import puts at most 64 KiB into a command, so that others pass it on a 
   const commands = Map.groupBy(await node.list({ keysOnly: true }).toArray(), ({ modRevision }) => modRevision);
   assert.equal(Math.max(...commands.values().map(({ length }) => length)), 6);
 });
+
+for (const flags of [[], ['--skip-existing']]) {
+  test(`${['import', ...flags].join(' ')} writes 4,000 keys in one round trip`, async (t) => {
+    let held: (() => unknown)[] | undefined;
+    let isOpen = false;
+    // From the first write on, this proxy holds back the node's answers.
+    const proxy = createServer((near) => {
+      const far = connect(Number(node.clientAddress?.split(':')[1]), '127.0.0.1');
+      near.on('data', (bytes) => bytes.includes('new value') && (held ??= [])).pipe(far);
+      far.on('data', (bytes) =>
+        isOpen || held === undefined ? near.write(bytes) : held.push(() => near.write(bytes)),
+      );
+      for (const socket of [near, far]) socket.on('error', () => socket.destroy());
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    const address = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', advertiseClientAddress: address });
+    t.after(() => node.close().finally(() => proxy.close()));
+    const stdin = JSON.stringify(Object.fromEntries(Array.from({ length: 4_000 }, (_, at) => [at, 'new value'])));
+    const importing = run(['import', '-', ...flags, '-e', address], { stdin });
+    await untilCount(node, '', 4_000);
+    isOpen = true;
+    for (const send of held ?? []) send();
+    assert.equal((await importing).out, 'imported 4,000 keys: 4,000 created, 0 overwritten\n');
+  });
+}
 
 test('imported keys of recipes each get their own revision', async (t) => {
   const { node, kvorum } = await setUp(t);
