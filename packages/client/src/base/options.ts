@@ -51,7 +51,7 @@ export interface ClientOptions {
    * Default 5,000.
    */
   readonly keepaliveMs?: Duration | undefined;
-  /** The maximum number of calls in one batch, where a transaction counts as its keys. 1 turns batching off. From 1 to 1,000. Default 256. */
+  /** The maximum number of calls in one batch, where a transaction's keys beyond 8 count as calls. 1 turns batching off. From 1 to 1,000. Default 256. */
   readonly maxBatchOperations?: number | undefined;
   /**
    * The maximum number of batches of each kind in flight to one server, and in a sharded keyspace for one shard.

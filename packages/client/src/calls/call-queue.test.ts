@@ -37,13 +37,23 @@ test('a retry that needs a new session does not block writes that have one', () 
   assert.equal(moved.sequence, 3);
 });
 
-test("the keys of transactions count toward a batch's size, and a larger transaction goes alone", () => {
+for (const [name, keys, batches] of [
+  ['a transaction of up to 8 keys counts as one call', Array.from({ length: 300 }, () => 8), [256, 44]],
+  ['each further key counts as a call', [128, 128, 21, 128, 128, 22], [3, 2, 1]],
+  ['a transaction that is larger than a batch goes alone', [1, 300, 1], [1, 1, 1]],
+] as const) {
+  test(name, () => {
+    const queue = new CallQueue(256, undefined);
+    const span = { bytes: new Uint8Array(1), isPrefix: false };
+    for (const length of keys) queue.push(Object.assign(write(), { spans: Array.from({ length }, () => span) }));
+    assert.deepEqual([batches.map(() => queue.take(256).length), queue.weight], [batches, 0]);
+  });
+}
+
+test('the weight of a queue includes retries, and no call that it has dropped', () => {
   const queue = new CallQueue(256, undefined);
-  const span = { bytes: new Uint8Array(1), isPrefix: false };
-  for (const length of [128, 128, 1, 128, 127, 300, 1])
-    queue.push(Object.assign(write(), { spans: Array.from({ length }, () => span) }));
-  assert.deepEqual(
-    Array.from({ length: 4 }, () => queue.take(256).length),
-    [2, 3, 1, 1],
-  );
+  const [ended, retry] = [Object.assign(write(), { isSettled: true }), write()];
+  queue.push(ended);
+  queue.pushAgain(retry);
+  assert.deepEqual([queue.weight, queue.take(256), queue.weight], [2, [retry], 0]);
 });

@@ -11,6 +11,8 @@ const BATCH_BYTES_MAX = 1 << 20;
 const CALL_BYTES = 64;
 /** Below this number, calls go into one message, even if several servers could take them. */
 const SHARE_MIN = 32;
+/** A transaction with up to this many keys counts as one call, as it does in a node's admission control. */
+const KEYS_OF_ONE_CALL = 8;
 
 /** While batches wait, single writes may take this many sequence numbers more than those. */
 const SINGLES_AHEAD_MAX = 64;
@@ -25,6 +27,12 @@ function bytesOf(operation: Operation): number {
   return bytes ?? key.length + (value?.length ?? 0);
 }
 
+/** How many calls the operation counts as. A node starts all keys of a batch in one turn. */
+function weightOf(operation: Operation): number {
+  const keys = operation.kind === 'write' ? (operation.spans?.length ?? 1) : 1;
+  return 1 + Math.max(0, keys - KEYS_OF_ONE_CALL);
+}
+
 /** Where new writes get their session from. Undefined: none is open yet. */
 export interface SessionSource {
   current(): Session | undefined;
@@ -34,8 +42,7 @@ export interface SessionSource {
 export class Batch {
   readonly operations: Operation[] = [];
   bytes = 0;
-  /** The calls, and for a transaction its keys, because a node starts them all in one turn. */
-  steps = 0;
+  weight = 0;
   /** A further call did not fit, or none may follow. */
   isFull = false;
 }
@@ -70,6 +77,8 @@ interface Sharing {
 }
 
 export class CallQueue {
+  /** Like {@link length}, but a large transaction counts as several calls. */
+  weight = 0;
   readonly #operationsMax: number;
   readonly #sessions: SessionSource | undefined;
   readonly #sharing: Sharing | undefined;
@@ -94,6 +103,7 @@ export class CallQueue {
   }
 
   push(operation: Operation): void {
+    this.weight += weightOf(operation);
     this.#fresh.push(operation);
   }
 
@@ -103,6 +113,7 @@ export class CallQueue {
    */
   pushAgain(operation: Operation): void {
     const hasNumber = this.#sessions === undefined || operation.kind === 'get' || operation.session !== undefined;
+    this.weight += weightOf(operation);
     (hasNumber ? this.#again : this.#unnumbered).push(operation);
   }
 
@@ -136,20 +147,23 @@ export class CallQueue {
       const queue = this.#again.length > 0 ? this.#again : this.#unnumbered.length > 0 ? this.#unnumbered : this.#fresh;
       const operation = queue.peek();
       if (operation === undefined) return;
+      const weight = weightOf(operation);
       if (operation.isSettled || this.#isHeld(operation)) {
         queue.shift();
+        this.weight -= weight;
         continue;
       }
       const bytes = batch.bytes + CALL_BYTES + bytesOf(operation);
-      const steps = batch.steps + ((operation.kind === 'write' && operation.spans?.length) || 1);
-      if (operations.length > 0 && (operation.isAlone || bytes > BATCH_BYTES_MAX || steps > this.#operationsMax)) break;
+      const isTooLarge = bytes > BATCH_BYTES_MAX || batch.weight + weight > this.#operationsMax;
+      if (operations.length > 0 && (operation.isAlone || isTooLarge)) break;
       // The time limit of the first keep-alive decides when the message leaves a silent server.
       if (operation.kind === 'single' && operation.timeoutMs !== (operations[0] ?? operation).timeoutMs) break;
       if (operation.kind !== 'get' && !this.#stamp(operation)) return;
       queue.shift();
+      this.weight -= weight;
       operations.push(operation);
       batch.bytes = bytes;
-      batch.steps = steps;
+      batch.weight += weight;
       operation.isInFlight = true;
       wake(operation);
       if (operation.isAlone) break;

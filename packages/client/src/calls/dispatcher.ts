@@ -201,7 +201,7 @@ export class Dispatcher {
   /** Whether a transaction would leave with the next batch. Before the first level, the client knows no shards. */
   get #hasRoomInBatch(): boolean {
     const { featureLevel, shards } = this.#servers;
-    return featureLevel > 0 && shards === undefined && this.#queues[Lane.write].length < BEFORE_TXN_MAX;
+    return featureLevel > 0 && shards === undefined && this.#queues[Lane.write].weight < BEFORE_TXN_MAX;
   }
 
   #begin(operation: Operation, signal: AbortSignal | undefined, closer: Closer | undefined): void {

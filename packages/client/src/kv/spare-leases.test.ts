@@ -6,8 +6,10 @@ import { startServer } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { Deferred } from '../base/deferred.js';
 import { connect } from '../connect.js';
+import type { Kv } from '../kv-interface.js';
 import { failure } from '../testing/client-error.js';
 import { untilCount } from '../testing/programs.js';
+import { keysOf } from '../testing/sharded-client.js';
 import { tappedClient } from '../testing/tapped-client.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
 import { SpareLeases } from './spare-leases.js';
@@ -64,15 +66,21 @@ test('locks of the same turn share a message, and each has its own lease', async
   assert.deepEqual([newCalls(), (await other.leases()).length], [['Batch'], 3]);
 });
 
-test('a lock and its release do not wait for a burst of writes of its client', async (t) => {
-  const { tap, kv } = await setUp(t);
-  const writes = Array.from({ length: 20_000 }, (_, at) => kv.set(`burst/${at}`, ''));
-  const lock = await kv.lock('a', { ttl: TTL });
-  await lock.release();
-  const next = await kv.lock('a', { ttl: TTL });
-  assert.ok(tap.calls.includes('Txn') && next.token < ((await writes.at(-1))?.revision ?? 0));
-  await Promise.all(writes);
-});
+// The keys of `setMany` fill fewer than a hundred calls.
+for (const [verb, calls, write] of [
+  ['set', 20_000, (kv: Kv, at: number) => kv.set(`burst/${at}`, '')],
+  ['setMany', 12, (kv: Kv, at: number) => kv.setMany(keysOf(1_000).map((key) => [`${at}/${key}`, '']))],
+] as const) {
+  test(`a lock and its release do not wait for a burst of ${verb} in its client`, async (t) => {
+    const { tap, kv } = await setUp(t);
+    const writes = Array.from({ length: calls }, (_, at) => write(kv, at));
+    const lock = await kv.lock('a', { ttl: TTL });
+    await lock.release();
+    const next = await kv.lock('a', { ttl: TTL });
+    assert.ok(tap.calls.includes('Txn') && next.token < ((await writes.at(-1))?.revision ?? 0));
+    await Promise.all(writes);
+  });
+}
 
 test('the first lock after a suspension gets a new lease', async (t) => {
   const { tap, kv, newCalls } = await setUp(t);
