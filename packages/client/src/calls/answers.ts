@@ -24,7 +24,7 @@ export function deliver(operation: Operation, response: Uint8Array): void {
   }
 }
 
-/** The answer to a batch. Throws unless it has `count` results. */
+/** The answer to a batch. Throws unless the answer has `count` results. */
 export function batchOf(response: Uint8Array, count: number): BatchResponse {
   const batch = kvMethods.batch.response.decode(response);
   if (batch.results.length !== count) throw new Error(`${batch.results.length} results for ${count} operations`);
@@ -32,8 +32,9 @@ export function batchOf(response: Uint8Array, count: number): BatchResponse {
 }
 
 /**
- * One response of StreamBatch: the calls that it answers, and their results. Throws if it does not fit.
- * @param open the calls of the batch by position; undefined for those that were answered before
+ * One response of StreamBatch: the calls that it answers, and their results. Throws if the response does not fit the
+ * batch.
+ * @param open the calls of the batch by position; undefined for the calls that were answered before
  */
 export function partOf(
   response: Uint8Array,

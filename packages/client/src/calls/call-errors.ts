@@ -6,7 +6,7 @@ import type { Failure } from '../servers/failure.js';
 import { isRead, type Operation } from './operation.js';
 import { mayHaveHappened, type RetryCase } from './retry.js';
 
-/** For a call that failed and is not tried again. */
+/** The error of a call that failed and is not tried again. */
 export function errorOf(call: RetryCase, failure: Failure, server: string | undefined): ClientError {
   const { code, message, details } = failure.error;
   const { currentRevision: revision, compactRevision, field } = details;
@@ -14,7 +14,7 @@ export function errorOf(call: RetryCase, failure: Failure, server: string | unde
   return new ClientError(code, message, errorDetails, failure.error.cause ?? failure.error);
 }
 
-/** For a call that timed out. */
+/** The error of a call that timed out. */
 export function timeoutError(operation: Operation, last: KvorumError | undefined, dnsProblem?: string): ClientError {
   const { timeoutMs } = operation;
   const isMaybeDone = isInDoubt(operation);
@@ -39,7 +39,7 @@ function describeLast({ code, message, cause }: KvorumError, isMaybeDone: boolea
   return `; one attempt failed with: ${message.replace(/; (send the request|try again).*$/, '')}`;
 }
 
-/** For a call whose signal was aborted, or whose client was closed. */
+/** The error of a call whose signal was aborted, or whose client was closed. */
 export function cancelledError(
   operation: Operation,
   signal: AbortSignal | undefined,

@@ -5,16 +5,16 @@ import type { Session } from '../session/session.js';
 import { type KeyOrder, wake } from './key-order.js';
 import type { Operation } from './operation.js';
 
-/** The limit for keys and values in one message. A larger call gets its own. */
+/** The limit for keys and values in one message. A larger call gets a message of its own. */
 const BATCH_BYTES_MAX = 1 << 20;
 /** Approximate size of a call besides key and value. */
 const CALL_BYTES = 64;
-/** Below this number, calls go into one message, even if several servers could take them. */
+/** Fewer calls than this go into one message, even if several servers could take them. */
 const SHARE_MIN = 32;
 /** A transaction with up to this many keys counts as one call, as it does in a node's admission control. */
 const KEYS_OF_ONE_CALL = 8;
 
-/** While batches wait, single writes may take this many sequence numbers more than those. */
+/** While batches wait, single writes may take this many sequence numbers more than the batched writes. */
 const SINGLES_AHEAD_MAX = 64;
 
 function bytesOf(operation: Operation): number {
@@ -33,7 +33,7 @@ function weightOf(operation: Operation): number {
   return 1 + Math.max(0, keys - KEYS_OF_ONE_CALL);
 }
 
-/** Where new writes get their session from. Undefined: none is open yet. */
+/** Where new writes get their session from. `current` returns undefined if no session is open yet. */
 export interface SessionSource {
   current(): Session | undefined;
 }
@@ -43,7 +43,7 @@ export class Batch {
   readonly operations: Operation[] = [];
   bytes = 0;
   weight = 0;
-  /** A further call did not fit, or none may follow. */
+  /** Whether a further call did not fit, or no call may follow. */
   isFull = false;
 }
 
@@ -70,7 +70,7 @@ export function laneQueues(operationsMax: number, sessions: SessionSource | unde
   return [writes, queue(), queue(), queue(), singles, plain(), plain(), plain(), plain(), plain(1)];
 }
 
-/** How a queue shares the sequence numbers of a session with another. */
+/** How a queue shares the sequence numbers of a session with another queue. */
 interface Sharing {
   mayNumber(): boolean;
   onNumbered(): void;
@@ -89,7 +89,7 @@ export class CallQueue {
   /** The average response size of recent calls. */
   #answerBytes = 0;
 
-  /** @param sessions source of sequence numbers; without it writes have none */
+  /** @param sessions the source of sequence numbers. Without it, writes have no numbers. */
   constructor(operationsMax: number, sessions: SessionSource | undefined, sharing?: Sharing, order?: KeyOrder) {
     this.#order = order;
     this.#sharing = sharing;
@@ -97,7 +97,7 @@ export class CallQueue {
     this.#sessions = sessions;
   }
 
-  /** Waiting calls, including some that may have ended. */
+  /** The number of waiting calls, including some that may have ended. */
   get length(): number {
     return this.#fresh.length + this.#unnumbered.length + this.#again.length;
   }
@@ -108,8 +108,8 @@ export class CallQueue {
   }
 
   /**
-   * For a retry, or a call that has waited for others. One that needs a sequence number goes behind those that have
-   * one. Otherwise it could block them, while also waiting for them to finish.
+   * Queues a retry, or a call that has waited for other calls. A call that needs a sequence number goes behind the
+   * calls that have a number. Otherwise it could block those calls, while it also waits for them to finish.
    */
   pushAgain(operation: Operation): void {
     const hasNumber = this.#sessions === undefined || operation.kind === 'get' || operation.session !== undefined;
@@ -128,8 +128,8 @@ export class CallQueue {
   }
 
   /**
-   * The calls for the next message, in order. Writes get their sequence numbers. Empty if all have ended, or if the
-   * first write must wait for a session or for room in its window.
+   * The calls for the next message, in order. Writes get their sequence numbers. Empty if all calls have ended, or if
+   * the first write must wait for a session or for room in its window.
    * @param share the result of {@link share} at the start of this turn
    */
   take(share: number): Operation[] {
@@ -171,7 +171,7 @@ export class CallQueue {
     batch.isFull = true;
   }
 
-  /** Whether the write has to wait for others. Then it comes back by itself. */
+  /** Whether the write has to wait for other calls. Such a write is queued again when its wait is over. */
   #isHeld(operation: Operation): boolean {
     if (operation.kind !== 'write' || operation.openKeys === undefined) return false;
     const session = operation.session ?? this.#sessions?.current();

@@ -60,11 +60,11 @@ const SINGLES_IN_FLIGHT_MAX = 1_000;
  */
 const UNBATCHED_IN_FLIGHT_MAX = 256;
 
-/** With this many writes before it, the transaction of a lock is sent alone, and passes them. */
+/** If this many writes are queued, the transaction of a lock is sent alone, and passes them. */
 const BEFORE_TXN_MAX = 100;
 
 const WRITE_IN_DOUBT = 'this write may or may not be in its data; read the key before you write it again';
-/** A write that was made after a drop looks like one that was delayed, so both fail. */
+/** A write that was made after a drop looks like a write that was delayed, so both fail. */
 const WRITE_NOT_CARRIED_OVER =
   'this write, which may be meant for the old keyspace, is not sent to the new one. Later calls work: read the key, and write it again if that is still right';
 
@@ -76,8 +76,8 @@ export interface DispatcherOptions {
   readonly maxBatchOperations: number;
   readonly maxBatchesInFlight: number;
   /**
-   * Waits until a server has described a named keyspace, and until all servers have the feature level `level`, if one is
-   * given. Resolves with the time that is left. Returns undefined if there is nothing to wait for.
+   * Waits until a server has described a named keyspace, and until all servers have the feature level `level`, if one
+   * is given. Resolves with the time that is left. Returns undefined if there is nothing to wait for.
    */
   readonly untilKnown: (
     timeoutMs: number,
@@ -113,7 +113,7 @@ export class Dispatcher {
   #submitted = 0;
   #submittedBefore = 0;
   #isClosed = false;
-  /** As the last batch has reported it. */
+  /** The time of a sync on the server, as the answer to the last batch has reported it. */
   #syncMicros = Number.POSITIVE_INFINITY;
   /** The number of retries so far. */
   retries = 0;
@@ -143,7 +143,7 @@ export class Dispatcher {
   /**
    * Queues a call. Its promise settles by its deadline at the latest.
    * @param level the feature level that all servers must have before the call is sent
-   * @param closer of a `Kv` that can be closed before its client
+   * @param closer the closer of a `Kv` that can be closed before its client
    */
   submit(operation: Operation, signal: AbortSignal | undefined, level?: number, closer?: Closer): void {
     if (operation.kind === 'write' && operation.closer !== undefined) {
@@ -223,14 +223,14 @@ export class Dispatcher {
     this.#flushSoon();
   }
 
-  /** Gives a get to a node in this process, without a queue or a message. Returns false if it needs those. */
+  /** Gives a get to a node in this process, without a queue or a message. Returns false if the get must be queued. */
   #getDirectly(get: GetOperation): boolean {
     const { lane } = get;
     const { endpoints } = this.#servers;
     const endpoint = endpoints.length === 1 ? endpoints[0] : undefined;
     const channel = endpoint?.channel;
     if (endpoint === undefined || channel?.get === undefined) return false;
-    // A burst goes on in batches, which later gets must not pass for ever.
+    // The rest of a burst waits in the queue. Later gets join it, or they could keep it waiting for ever.
     const queue = this.#queues[lane];
     if (queue.length > 0 || endpoint.inFlight[lane] >= UNBATCHED_IN_FLIGHT_MAX) return false;
     get.isInFlight = true;
@@ -326,7 +326,7 @@ export class Dispatcher {
     this.#pump(Lane.singleWrite);
     this.#pump(Lane.lease);
     this.#pump(Lane.write);
-    // Those that have let the batches go first.
+    // Some single writes have waited for the batches, and can go now.
     this.#pump(Lane.singleWrite);
     for (const lane of readLanes) this.#pump(lane);
   }
@@ -360,8 +360,8 @@ export class Dispatcher {
   }
 
   /**
-   * The most calls of a message. A lone node gets them in two halves, so that it and this program work at the same
-   * time. In a cluster, or on a slow disk, each half would also wait for the other's round trip or sync.
+   * The most calls of a message. A lone node gets the calls in two halves, so that the node and this program work at
+   * the same time. In a cluster, or on a slow disk, each half would also wait for the other half's round trip or sync.
    */
   #shareOf(lane: LaneIndex): number {
     const queue = this.#queues[lane];
@@ -375,7 +375,10 @@ export class Dispatcher {
       : queue.share(isWrite ? 1 : this.#servers.equals(lane));
   }
 
-  /** For reads that were made before the shards were known. Lists of several slots come back to this queue. */
+  /**
+   * Moves reads that were made before the shards were known to the queues of their shards. Lists of several slots come
+   * back to this queue.
+   */
   #sortByShard(queue: CallQueue): void {
     const reads: Operation[] = [];
     while (queue.length > 0) reads.push(...queue.take(queue.length));
@@ -491,7 +494,7 @@ export class Dispatcher {
       if (operation === undefined || result === undefined || operation.isSettled) continue;
       operation.isInFlight = false;
       const failure = deliverResult(operation, result);
-      // Sent alone, a call whose token has ended within the batch gets a new one.
+      // A call whose token has ended within the batch is sent again alone, which gets it a new token.
       if (failure !== undefined && (isAnswerFull(failure) || (isUnauthenticated(failure) && !operation.isAlone))) {
         operation.isMaybeDone ||= !failure.isNotDone;
         this.#againAlone(operation);

@@ -1,16 +1,16 @@
 /**
  * Makes the calls on a key take effect in the order in which they were made.
  *
- * Holding a write until the one before it is answered would cost a round trip each. So a write is sent right behind
- * the open writes of its keys, and names their sequences in `after`. The shard refuses it until they have ended, so no
- * retry can reorder them. A refused write is sent again behind them.
+ * Holding a write until the previous write is answered would cost a round trip for each write. So a write is sent right
+ * behind the open writes of its keys, and names their sequences in `after`. The shard refuses the write until those
+ * writes have ended, so no retry can reorder them. A refused write is sent again behind them.
  *
  * Gets are not in the log, so this client orders them. A write waits for the gets that are on their way. A get waits
- * for the last write of its key. If a further write comes meanwhile, a transaction between the two reads the key for
- * all gets that wait.
+ * for the last write of its key. If a further write comes meanwhile, a transaction between the two writes reads the key
+ * for all gets that wait.
  *
- * A write is pending until it has happened or never will. One with an unknown outcome is pending until
- * `firstUnacknowledged` passes it: from then on, each write of its session makes the shard refuse it.
+ * A write is pending until it has happened or never will. A write with an unknown outcome is pending until
+ * `firstUnacknowledged` passes it: from then on, each further write of the session makes the shard refuse that write.
  */
 import { earlierWritesMax } from '@kvorum/protocol';
 import type { ClientError } from '../base/errors.js';
@@ -37,7 +37,9 @@ export class KeyOrder {
     this.#deps = deps;
   }
 
-  /** Gives a call its place. Call it when the call is made, and `end` when it ends. A get with `earlier` must wait. */
+  /**
+   * Gives a call its place. Call this when the call is made, and `end` when it ends. A get with `earlier` must wait.
+   */
   enter(operation: GetOperation | WriteOperation): void {
     if (operation.kind === 'get') {
       const key = this.#keys.open(operation.key, false);
@@ -59,7 +61,8 @@ export class KeyOrder {
       if (key.lastWrite !== undefined && key.lastWrite !== operation) (operation.earlier ??= []).push(key.lastWrite);
       key.lastWrite = operation;
     }
-    // Otherwise each of many transactions with one prefix would have to take over the keys of all before it.
+    // Otherwise each of many transactions with one prefix would have to take over the keys of all transactions before
+    // it.
     for (const prefix of spans ?? []) {
       if (!prefix.isPrefix) continue;
       for (const key of keys) {
@@ -69,7 +72,9 @@ export class KeyOrder {
     }
   }
 
-  /** Sets `after` and returns true, if the write can be sent in this session now. Otherwise it is resumed later. */
+  /**
+   * Sets `after` and returns true, if the write can be sent in this session now. Otherwise the write is resumed later.
+   */
   maySend(write: WriteOperation, session: Session): boolean {
     if (write.attempts === 0) {
       for (const key of write.openKeys ?? []) if (key.reads > 0) return this.#hold(write, key);
@@ -85,7 +90,7 @@ export class KeyOrder {
     return true;
   }
 
-  /** The shard has refused the write, because one that it follows was missing. */
+  /** The shard has refused the write, because a write that it follows was missing. */
   refused(write: WriteOperation): void {
     const behind = pendingOf(write.earlier ?? []).at(-1);
     if (behind === undefined) this.#deps.resume(write);
@@ -97,7 +102,7 @@ export class KeyOrder {
     const key = operation.openKeys?.[0];
     if (key === undefined) return;
     if (operation.kind === 'write') {
-      // Only a write that has succeeded proves that those before it have ended.
+      // Only a write that has succeeded proves that the writes before it have ended.
       if (error === undefined) operation.earlier = undefined;
       const isInDoubt = error?.mayHaveHappened === true && operation.session !== undefined;
       if (isInDoubt) this.#inDoubt.push(operation);
@@ -182,7 +187,9 @@ export class KeyOrder {
 
 type Waited = Pick<OpenKey, 'waiters'>;
 
-/** Those who wait for a write are woken whenever it is sent, and when it is over. */
+/**
+ * Wakes the waiters of a write or a key. A write's waiters are woken whenever the write is sent, and when it is over.
+ */
 export function wake(waited: Waited): void {
   const { waiters } = waited;
   if (waiters === undefined) return;
@@ -190,7 +197,7 @@ export function wake(waited: Waited): void {
   for (const waiter of waiters) waiter();
 }
 
-/** Those of the writes that are pending, each once. A write that has failed stands for those that it followed. */
+/** The pending writes among these, each once. A write that has failed stands for the writes that it followed. */
 function pendingOf(writes: WriteOperation[]): WriteOperation[] {
   if (writes.length === 1 && writes[0]?.isPending === true) return writes;
   const all = new Set(writes);

@@ -1,4 +1,4 @@
-/** The keys that a call touches, as far as its order needs them: one key, or all with a prefix. */
+/** The keys that a call touches, as far as its order needs them: one key, or all keys with a prefix. */
 import type { Init } from '@kvorum/protocol';
 import type { Txn } from '@kvorum/protocol/kvorum/v1/txn.js';
 
@@ -19,7 +19,7 @@ export function spanOf({ key, prefix = empty, start = empty, end = empty }: KeyF
   return { bytes: shared > prefix.length ? start.subarray(0, shared) : prefix, isPrefix: true };
 }
 
-/** Of both branches, because only the state decides which one runs. */
+/** The spans of both branches of a transaction, because only the state decides which branch runs. */
 export function spansOf({ compares = [], success = [], failure = [] }: Init<Txn>, spans: KeySpan[] = []): KeySpan[] {
   for (const compare of compares) spans.push(spanOf(compare));
   for (const steps of [success, failure]) {

@@ -1,4 +1,4 @@
-/** Encodes calls: one as its own request, several as a Batch. */
+/** Encodes calls: a single call as its own request, and several calls as a Batch. */
 import type { Init } from '@kvorum/protocol';
 import type { BatchOperation } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { CountRequest, GetRequest, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
@@ -17,7 +17,7 @@ export interface Message {
   readonly bytes: Uint8Array;
 }
 
-/** @param keyspace empty for the default one */
+/** @param keyspace empty for the default keyspace */
 export function messageOf(operations: readonly Operation[], keyspace: string): Message {
   const [only] = operations;
   if (operations.length === 1 && only !== undefined) return single(only, keyspace);

@@ -1,6 +1,6 @@
 /**
- * The keys and prefixes that have open calls. It is a hash table of its own, because a `Map` would need each key as
- * text, which doubles the cost of a get.
+ * The keys and prefixes that have open calls. The class has a hash table of its own, because a `Map` would need each
+ * key as text, which doubles the cost of a get.
  */
 import { copyOf } from '../base/bytes.js';
 import { beginAlike, type KeySpan, overlap, spanOf } from './key-span.js';
@@ -8,15 +8,15 @@ import type { GetOperation, WriteOperation } from './operation.js';
 
 export interface OpenKey extends KeySpan {
   readonly hash: number;
-  /** In the same bucket. */
+  /** The next entry in the same bucket. */
   next: OpenKey | undefined;
-  /** It stays until it and all writes before it are over. */
+  /** The last write of the key. The write stays here until it and all writes before it are over. */
   lastWrite: WriteOperation | undefined;
   /** The gets that wait for `lastWrite`. */
   gets: GetOperation[] | undefined;
   /** How many gets are on their way. They were made before all open writes. */
   reads: number;
-  /** Called when those have ended. */
+  /** These functions are called when the gets that `reads` counts have ended. */
   waiters: (() => void)[] | undefined;
 }
 
@@ -32,16 +32,16 @@ export class OpenKeys {
   #buckets = newBuckets(BUCKETS_MIN);
   #size = 0;
   #prefixes = 0;
-  /** The lengths of the prefixes since there were none. */
+  /** The lengths of all prefixes that were added since the table last had no prefix. */
   readonly #lengths = new Set<number>();
   /** For each length of a prefix, how often all entries were looked at. */
   readonly #scans = new Map<number, number>();
   /** For each length that was asked for too often: the entries by the hash of that many bytes. */
   readonly #indexes = new Map<number, Index>();
-  /** The entries that were removed since the first of those scans. */
+  /** The number of entries that were removed since the first scan that `#scans` counts. */
   #closed = 0;
 
-  /** Finds the entry, or adds one. That of a key begins with the last write of a prefix that has the key. */
+  /** Finds the entry, or adds it. A new entry for a key begins with the last write of a prefix that covers the key. */
   open(bytes: Uint8Array, isPrefix: boolean): OpenKey {
     const hash = hashOf(bytes, bytes.length);
     const known = this.#find(hash, bytes, bytes.length, isPrefix);
@@ -69,7 +69,8 @@ export class OpenKeys {
     if (this.#size > this.#buckets.length) this.#resize(4 * this.#buckets.length);
     if (this.#indexes.size > 0) for (const [length, index] of this.#indexes) changeIndex(index, length, key, 'add');
     if (this.#prefixes === 0 || isPrefix) return key;
-    // The shortest prefix has the latest write, because each write of a longer one is also its write.
+    // The shortest prefix has the latest write, because each write of a longer prefix is also a write of the shorter
+    // prefix.
     key.lastWrite = this.#prefixesOf(bytes).find(({ lastWrite }) => lastWrite !== undefined)?.lastWrite;
     key.lastWrite?.openKeys?.push(key);
     return key;
@@ -103,7 +104,10 @@ export class OpenKeys {
     return this.#size;
   }
 
-  /** An entry may be there twice. For a prefix, this looks at all entries, until an index costs less. */
+  /**
+   * The entries that overlap the span. An entry may be in the result twice. For a prefix, the search looks at all
+   * entries, until an index costs less.
+   */
   overlapping(span: KeySpan): OpenKey[] {
     const { bytes, isPrefix } = span;
     const hash = hashOf(bytes, bytes.length);
@@ -129,7 +133,7 @@ export class OpenKeys {
     return undefined;
   }
 
-  /** The shortest first. */
+  /** The open prefixes of these bytes, the shortest first. */
   #prefixesOf(bytes: Uint8Array): OpenKey[] {
     const found: OpenKey[] = [];
     for (const length of this.#lengths) {

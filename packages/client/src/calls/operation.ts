@@ -27,7 +27,7 @@ export interface ReadFields {
   readonly revision: number;
 }
 
-/** Allows for stale answers from two followers and from the leader. */
+/** This limit allows for stale answers from two followers and from the leader. */
 export const STALE_ANSWERS_MAX = 3;
 
 /**
@@ -38,7 +38,7 @@ export function readAfter(read: ReadFields, staleAnswers: number): ReadFields {
   return staleAnswers < STALE_ANSWERS_MAX ? read : newestOf(read);
 }
 
-/** Whether the read must see all earlier writes. Others wait for nothing, so that they work without a quorum. */
+/** Whether the read must see all earlier writes. Other reads wait for nothing, so that they work without a quorum. */
 export function isNewest({ consistency, revision }: ReadFields): boolean {
   return consistency === Consistency.LINEARIZABLE && revision === 0;
 }
@@ -61,9 +61,9 @@ export interface LifetimeFields {
   readonly lease: bigint;
 }
 
-/** Common to all kinds. Only the dispatcher changes the mutable fields. */
+/** The fields that all kinds of calls have. Only the dispatcher changes the mutable fields. */
 interface OperationBase {
-  /** Changes when a read moves on to the leader, and when a transaction can't be batched. */
+  /** The lane changes when a read moves on to the leader, and when a transaction can't be batched. */
   lane: LaneIndex;
   timeoutMs: number;
   deadlineMs: number;
@@ -76,7 +76,7 @@ interface OperationBase {
   /** The call must be sent alone, because no batch can have it, or its batch was too large. */
   isAlone: boolean;
   attempts: number;
-  /** How many of them needed more time than they had. */
+  /** How many attempts needed more time than they had. */
   shortAttempts: number;
   /** How many servers had data that was too old. */
   staleAnswers: number;
@@ -84,7 +84,7 @@ interface OperationBase {
   lastFailure: Failure | undefined;
   /** Undefined unless the call goes to one shard of a sharded keyspace. */
   shardCalls: ShardCalls | undefined;
-  /** Session and sequence number of the first attempt. All retries use the same. */
+  /** The session and sequence number of the first attempt. All retries use the same session and number. */
   session: Session | undefined;
   sequence: number;
   /** Removes the listener from the caller's signal. */
@@ -92,9 +92,12 @@ interface OperationBase {
   /** Neighbours in the list of {@link Deadlines}. */
   before: Operation | undefined;
   after: Operation | undefined;
-  /** The rest belongs to `key-order.ts`. Undefined if the call has no place in the order. */
+  /**
+   * This field and the following ones belong to `key-order.ts`. `openKeys` is undefined if the call has no place in the
+   * order.
+   */
   openKeys: OpenKey[] | undefined;
-  /** The writes that it follows. */
+  /** The writes that the call follows. */
   earlier: WriteOperation[] | undefined;
   isPending: boolean;
   waiters: (() => void)[] | undefined;
@@ -111,10 +114,10 @@ export interface GetOperation extends OperationBase {
 
 /** The request of a write, as in the protocol. The keyspace and the session are filled in before each attempt. */
 export interface WriteRequest {
-  /** Of a transaction: some key of its slot. */
+  /** The key. For a transaction, this is some key of its slot. */
   readonly key: Uint8Array;
   readonly value?: Uint8Array;
-  /** Of a transaction: the size of its keys and values. */
+  /** The size of a transaction's keys and values. */
   readonly bytes?: number;
   keyspace: string;
   session: number;
@@ -144,9 +147,9 @@ export const txnMethod: WriteMethod<Init<TxnRequest>, TxnResponse> = {
 export interface WriteOperation<Response = unknown> extends OperationBase {
   readonly kind: 'write';
   readonly isOrdered: boolean;
-  /** Its `close` waits for this write, or refuses it. Undefined for a step of another call. */
+  /** The closer whose `close` waits for this write, or refuses it. Undefined for a step of another call. */
   readonly closer?: Closer | undefined;
-  /** Only of an ordered transaction. */
+  /** The keys that an ordered transaction touches. Other writes have no spans. */
   readonly spans?: readonly KeySpan[] | undefined;
   readonly method: WriteMethod<WriteRequest, Response>;
   readonly request: WriteRequest;
@@ -160,7 +163,7 @@ export interface SingleOperation extends OperationBase {
   readonly target: bigint | undefined;
   readonly path: string;
   readonly encode: (keyspace: string) => Uint8Array;
-  /** Only of a keep-alive: its request, for a batch. */
+  /** Makes the request of a keep-alive for a batch. Other calls for leases are not batched. */
   readonly keepAlive?: ((keyspace: string) => BatchOperation['keepAliveLease']) | undefined;
   /** Throws if the response can't be decoded. */
   readonly resolve: (response: Uint8Array) => void;
@@ -171,7 +174,7 @@ export interface ListCall {
   readonly request: ListRequest;
   /** Undefined for a page. */
   readonly count: 'all' | 'shallow' | undefined;
-  /** If it is set before, the first attempt goes there. */
+  /** The server of the last attempt. If the caller sets this field, the first attempt goes to that server. */
   server: Endpoint | undefined;
   history: History | undefined;
 }

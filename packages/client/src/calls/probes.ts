@@ -2,7 +2,7 @@
  * Ends an attempt of lists or counts that gets no answer. Such a read can take long on a server that works well: after
  * many deletes, with little CPU, or on a slow line. A new attempt would begin the same work again. So the attempt gets
  * all the time of its calls, and after half of its usual limit the server gets a *probe*, the same read for a single
- * key. If it answers that, the limit begins anew.
+ * key. If the server answers the probe, the limit begins anew.
  */
 import { keyAfter } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
@@ -20,7 +20,7 @@ interface ListAttempt {
   readonly endpoint: Endpoint;
   readonly operations: readonly Operation[];
   readonly message: Message;
-  /** Its usual times. */
+  /** The usual times of the attempt. */
   readonly attempt: AttemptOptions;
 }
 
@@ -58,7 +58,7 @@ export function sendWithProbes(sent: ListAttempt): Promise<Uint8Array> {
   });
 }
 
-/** Behind a load balancer, a probe may reach another node than the read. So there the first attempt has none. */
+/** Behind a load balancer, a probe may reach another node than the read. So the first attempt gets no probe there. */
 function mayProbe({ servers: { list }, endpoint, operations }: ListAttempt): boolean {
   const isOneNode = list.length === 1 || list.filter(({ address }) => address === endpoint.address).length === 1;
   return isOneNode || operations.some(({ attempts }) => attempts > 1);

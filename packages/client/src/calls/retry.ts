@@ -41,8 +41,8 @@ const foreignAndFinal: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Reads are retried unless the request itself is wrong. Writes are, too, if they have a session, because the servers
- * recognize repeated ones. Without one, only those that were certainly not carried out.
+ * Reads are retried unless the request itself is wrong. So are writes that have a session, because the servers
+ * recognize repeated writes. A write without a session is only retried if it was certainly not carried out.
  */
 export function decideRetry(call: RetryCase, { error, isAnswer, isNotDone }: Failure): RetryDecision {
   if (error.code === 'SESSION_EXPIRED' && call.isOnce) {
@@ -76,7 +76,7 @@ export function nextForStale(operation: Operation): boolean {
 }
 
 /**
- * The limit of an attempt. A write that can't be retried has none: it gets all the time. A lease keep-alive begins
+ * The limit of an attempt. A write that can't be retried has no limit, and gets all the time. A lease keep-alive begins
  * with a third of its time, so that it can leave a silent server. Each attempt of a count gets more time, because a
  * count at an old revision takes long after many changes.
  */
@@ -94,7 +94,7 @@ export function limitOfAttempt(
   return doubledLimit({ ...options, attemptTimeoutMs }, shortAttempts);
 }
 
-/** The failure of a page or a count. It names a silent server. */
+/** The failure of a page or a count. The message of a timeout says that the node was silent. */
 export function listFailure(failure: Failure): Failure {
   if (failure.error.code !== 'TIMEOUT' || isTooSlow(failure)) return failure;
   return { ...failure, error: new KvorumError('TIMEOUT', 'this node did not answer in time') };

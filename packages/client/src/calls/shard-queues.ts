@@ -4,7 +4,7 @@
  *
  * The callers of one answer spread their next writes over all servers. So messages would get ever smaller, and each
  * costs syncs on all replicas. Therefore a busy server gets only one small message of writes at a time. The next
- * one waits for at most twice the time of the last answer, since the first may be for a stalled shard.
+ * message waits for at most twice the time of the last answer, since the first message may be for a stalled shard.
  */
 import { slotOf, slotOfLease } from '@kvorum/protocol';
 import type { ClientClock, Scheduled } from '../base/deps.js';
@@ -35,7 +35,7 @@ export interface ShardCalls {
   readonly shard: Shard;
   readonly sessions: SessionKeeper | undefined;
   readonly queues: LaneQueues;
-  /** Messages in which a call of this shard has no result yet. */
+  /** The number of messages in which a call of this shard has no result yet. */
   readonly inFlight: LaneCounts;
 }
 
@@ -44,9 +44,9 @@ export class ShardBatch extends Batch {
   readonly endpoint: Endpoint;
   readonly lane: LaneIndex;
   readonly sentMs: number;
-  /** Those that still wait for a result. */
+  /** The shards that still wait for a result. */
   readonly shards = new Set<ShardCalls>();
-  /** At least in part. */
+  /** Whether the message is answered, at least in part. */
   isAnswered = false;
 
   constructor(endpoint: Endpoint, lane: LaneIndex, sentMs: number) {

@@ -33,7 +33,7 @@ export class StartingWatches {
     this.#started.set(key, all);
   }
 
-  /** Returns false if the write need not wait. Otherwise calls `resume` later. */
+  /** Returns false if the write need not wait. Otherwise `resume` is called later. */
   hold(write: WriteOperation, resume: (write: WriteOperation) => void): boolean {
     if (this.#started.size === 0) return false;
     const { spans = [{ bytes: write.request.key, isPrefix: false }], timeoutMs } = write;

@@ -2,16 +2,16 @@
  * Holds a list until this client's earlier writes of its keys are over.
  *
  * Under overload, thousands of lists can each wait for thousands of writes. So only the first list with a prefix looks
- * at the open keys. A later one waits for the list before it, and for the writes that were made since.
+ * at the open keys. A later list waits for the list before it, and for the writes that were made since.
  */
 import type { KeySpan } from './key-span.js';
 import { type OpenKey, OpenKeys } from './open-keys.js';
 import type { WriteOperation } from './operation.js';
 
 interface Wait {
-  /** Resolves when the last list may begin. Undefined if it has begun. */
+  /** Resolves when the last list may begin. Undefined if that list has begun. */
   over: Promise<void> | undefined;
-  /** The next list waits for these, too. */
+  /** The writes that the next list must also wait for. */
   writes: WriteOperation[];
 }
 
@@ -22,16 +22,16 @@ export class WaitingLists {
   readonly #untilOver: UntilOver;
   #prefixes = new OpenKeys();
   readonly #waits = new Map<OpenKey, Wait>();
-  /** The prefixes and writes that were added since `#waits` was empty. */
+  /** The number of prefixes and writes that were added since `#waits` was empty. */
   #added = 0;
 
-  /** @param keys those of the client's open calls */
+  /** @param keys the keys of the client's open calls */
   constructor(keys: OpenKeys, untilOver: UntilOver) {
     this.#keys = keys;
     this.#untilOver = untilOver;
   }
 
-  /** Call it when a write is made. */
+  /** Call this when a write is made. */
   noteWrite(write: WriteOperation): void {
     if (this.#added === 0) return;
     const { spans = [{ bytes: write.request.key, isPrefix: false }] } = write;
@@ -56,7 +56,7 @@ export class WaitingLists {
     return over;
   }
 
-  /** Forgets everything if it is much more than the open keys. Call it when a call has ended. */
+  /** Forgets all prefixes and writes if they far outnumber the open keys. Call this when a call has ended. */
   trim(): void {
     if (this.#added <= 2 * this.#keys.size) return;
     for (const wait of this.#waits.values()) wait.writes = [];

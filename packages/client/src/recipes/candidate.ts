@@ -7,24 +7,24 @@ import type { Registration } from './ownership-keys.js';
 /** How the wait of a candidate ends. */
 export type Outcome =
   | { readonly kind: 'owner'; readonly key: string; readonly token: number; readonly lease: Lease }
-  /** Its turn has come in a semaphore, but it shares its lease. */
+  /** The candidate's turn has come in a semaphore, but the candidate still shares its lease. */
   | { readonly kind: 'admitted' }
-  /** Its time is over, and a server has shown that another candidate is before it. */
+  /** The candidate's time is over, and a server has shown that another candidate is before it. */
   | { readonly kind: 'refused' }
-  /** It has lost its place, and may queue again. */
+  /** The candidate has lost its place, and may queue again. */
   | { readonly kind: 'lost' }
   | { readonly kind: 'failed'; readonly error: unknown };
 
 /** One call of `lock` or `elect`. */
 export class Candidate {
   readonly value: string;
-  /** The key that it takes over from an admitted candidate, instead of writing a new one. */
+  /** The key that this candidate takes over from an admitted candidate, instead of writing a new key. */
   readonly inherited: Registration | undefined;
   readonly outcome = new Deferred<Outcome>();
   readonly ownership = new Ending();
-  /** Undefined until its key is written. */
+  /** Undefined until the candidate's key is written. */
   registration: Registration | undefined = undefined;
-  /** Set when it leaves. Settles when its key is gone. */
+  /** This is set when the candidate leaves, and settles when the candidate's key is gone. */
   removal: Deferred<void> | undefined = undefined;
 
   constructor(value: string, inherited?: Registration) {

@@ -1,14 +1,16 @@
 /**
  * The candidates of one client for one lock or election. They share a lease, and only the first of them reads and
- * watches the keys of others, so a candidate costs the same however many there are.
+ * watches the keys of other clients, so a candidate costs the same however many there are.
  *
  * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
- * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
+ * would block the line for as long as its lease lives. So the lease is given up, and the waiting candidates begin
+ * again.
  *
- * The last candidate revokes the lease. But if it was the only one, and did not wait here, it deletes its keys and
- * leaves the lease to the next lock: see `kv/spare-leases.ts`.
+ * The last candidate revokes the lease. But a candidate that was the only one, and did not wait here, deletes its keys
+ * and leaves the lease to the next lock: see `kv/spare-leases.ts`.
  *
- * This class has the lease and the keys. Whose turn it is, `exclusive-candidates.ts` and `semaphore-candidates.ts` decide.
+ * This class has the lease and the keys. `exclusive-candidates.ts` and `semaphore-candidates.ts` decide whose turn it
+ * is.
  *
  * Longer than 400 lines because every write and every way to end changes the same sets of candidates.
  */
@@ -57,7 +59,10 @@ const REVOKE_MS_MAX = 3_600_000;
  */
 const RELEASE_MS = 250;
 const RELEASE_MS_MAX = 2_000;
-/** How long the key of one who has left may block the line before the lease is given up, as a fraction of the ttl. */
+/**
+ * How long the key of a candidate that has left may block the line before the lease is given up, as a fraction of the
+ * ttl.
+ */
 const REMOVAL_PART = 1 / 2;
 
 const givenUp = {
@@ -70,34 +75,40 @@ export abstract class Candidates {
   protected readonly deps: RecipeDeps;
   /** Ends when the lease is lost or given up. */
   protected readonly closed = new Ending();
-  /** Those whose keys are not written yet. */
+  /** The candidates whose keys are not written yet. */
   protected readonly arrived = new LinkedSet<Candidate>();
-  /** Those whose keys are written, in the order of their tokens. */
+  /** The candidates whose keys are written, in the order of their tokens. */
   protected readonly line = new LinkedSet<Candidate>();
-  /** Those of both that don't want to wait any longer. */
+  /** The candidates in `arrived` or `line` that don't want to wait any longer. */
   protected readonly late = new Set<Candidate>();
-  /** Those who have left, until their keys are deleted. */
+  /** The candidates that have left, until their keys are deleted. */
   protected readonly left = new LinkedSet<Candidate>();
-  /** Those whose keys are being written. */
+  /** The candidates whose keys are being written. */
   #joining: ReadonlySet<Candidate> | undefined = undefined;
   #ownable: (Ownable & StoredName) | undefined;
   #keys: OwnershipKeys | undefined = undefined;
-  /** It stands for the first in line, or for one that has left. With a limit above 1, it never moves. */
+  /**
+   * The lease's entry in the index. It stands for the first candidate in line, or for a candidate that has left. With a
+   * limit above 1, the entry never moves.
+   */
   protected entry: Entry | undefined = undefined;
-  /** The first in line, if its turn has come. */
+  /** The first candidate in line, if its turn has come. */
   protected owner: Candidate | undefined = undefined;
-  /** Set while the last look of the first in line is still true. Aborting it ends the watch for that. */
+  /**
+   * This is set while the last look of the first candidate in line is still true. Aborting it ends the watch that waits
+   * for a change.
+   */
   protected watch: AbortController | undefined = undefined;
   /** The latest deadline of all candidates so far. */
   #endMs = 0;
   #isRunning = false;
   /** The number of candidates so far. */
   protected added = 0;
-  /** Whether the lease is a spare one that no write has used yet. Somebody may have revoked it. */
+  /** Whether the lease is a spare lease that no write has used yet. Somebody may have revoked such a lease. */
   protected isUntried = false;
   /** How long the write of the first key took. */
   #takeMs = 0;
-  /** In a sharded keyspace a lease holds only one slot, so it is of no use to other locks. */
+  /** In a sharded keyspace a lease holds only one slot, so the lease is of no use to other locks. */
   #isSharded = true;
 
   constructor(deps: RecipeDeps, options: CandidatesOptions) {
@@ -109,7 +120,7 @@ export abstract class Candidates {
     return this.owner !== undefined;
   }
 
-  /** @param endMs when its calls should time out, or infinity */
+  /** @param endMs when the candidate's calls should time out, or infinity */
   add(candidate: Candidate, endMs: number): void {
     this.#endMs = Math.max(this.#endMs, endMs);
     this.added += 1;
@@ -155,7 +166,7 @@ export abstract class Candidates {
   /** Makes the calls that are due: writes and deletes keys, and finds out whose turn it is. */
   protected abstract step(keys: OwnershipKeys): Promise<void>;
 
-  /** Whether a step must read the keys of others. */
+  /** Whether a step must read the keys of other candidates. */
   protected abstract needsLook(): boolean;
 
   /** Returns whether the candidate was in line. */
@@ -190,7 +201,7 @@ export abstract class Candidates {
     this.#isRunning = false;
   }
 
-  /** Those who arrive or leave in the same turn share a step, and the steps of all locks share a message. */
+  /** Candidates that arrive or leave in the same turn share a step, and the steps of all locks share a message. */
   #endOfTurn(): Promise<void> {
     const { clock } = this.deps;
     return clock.defer === undefined ? Promise.resolve() : nextTurn(clock);
@@ -237,7 +248,7 @@ export abstract class Candidates {
   }
 
   /**
-   * Writes the key of the first candidate, and looks. Resolves with what it saw, if it is in line now.
+   * Writes the key of the first candidate, and looks. Resolves with what the look saw, if the candidate is in line now.
    * @param write resolves with undefined if it has written nothing
    */
   protected async joinFirst(
@@ -246,7 +257,7 @@ export abstract class Candidates {
   ): Promise<Look | undefined> {
     const beganMs = this.deps.clock.nowMs();
     this.#joining = new Set([first]);
-    // Without the signal, whose listener is costly. Closing revokes the lease, so this write cannot stay.
+    // The write gets no signal, because a listener is costly. Closing revokes the lease, so this write cannot stay.
     const look = await write({ timeoutMs: this.#timeoutMs() }).catch((error) => this.#refuseValue(first, error));
     this.throwIfClosed();
     this.#joining = undefined;
@@ -260,7 +271,10 @@ export abstract class Candidates {
     return look;
   }
 
-  /** Later keys need no entry: the lease has one, for an earlier candidate. */
+  /**
+   * Writes the keys of later candidates. These keys need no entry, because the lease has an entry for an earlier
+   * candidate.
+   */
   protected async join(keys: OwnershipKeys): Promise<void> {
     const joining = this.arrived.toArray(STEP_KEYS_MAX);
     const options = { lease: keys.lease, ...this.call() };
@@ -317,7 +331,7 @@ export abstract class Candidates {
     for (const late of [...this.late]) if (this.line.has(late)) this.dismiss(late, { kind: 'refused' });
   }
 
-  /** Looks again when the watch ends. */
+  /** Watches keys, and looks again when the watch ends. */
   protected watchKeys(
     watched: Pick<UntilOptions, 'key' | 'prefix' | 'isEnough'>,
     revision: number,
@@ -367,7 +381,9 @@ export abstract class Candidates {
     candidate.removal?.resolve();
   }
 
-  /** The lease has ended by itself. It is not revoked here, because an owner needs the rest of the ttl to stop. */
+  /**
+   * The lease has ended by itself. The lease is not revoked here, because an owner needs the rest of the ttl to stop.
+   */
   #lose(lease: Lease): void {
     if (!this.closed.isEnded) {
       for (const candidate of this.#close()) candidate.outcome.resolve({ kind: 'lost' });
@@ -378,7 +394,7 @@ export abstract class Candidates {
 
   /**
    * Gives up the lease, as soon as no owner needs it.
-   * @param waited those without a key that have waited for the whole step; undefined for all
+   * @param waited the candidates without a key that have waited for the whole step; undefined for all candidates
    */
   #fail(error: unknown, waited: ReadonlySet<Candidate> | undefined): void {
     if (this.closed.isEnded) return;
@@ -392,7 +408,7 @@ export abstract class Candidates {
     if (!this.hasOwner) this.#revoke(this.#patiently());
   }
 
-  /** Ends all calls. Returns those who were waiting, in order. */
+  /** Ends all calls. Returns the candidates that were waiting, in order. */
   #close(): readonly Candidate[] {
     const all = [...this.line.toArray(), ...this.arrived.toArray()];
     for (const candidate of all) if (!this.line.delete(candidate)) this.arrived.delete(candidate);
@@ -403,7 +419,7 @@ export abstract class Candidates {
     return all.filter((candidate) => candidate !== this.owner);
   }
 
-  /** Ends the lease of the last owner, or makes it a spare one if no other write can be on its way. */
+  /** Ends the lease of the last owner, or makes it a spare lease if no other write can be on its way. */
   #release({ inherited }: Candidate): void {
     const { spareLeases, upkeep, history } = this.deps;
     const [keys, entry, began] = [this.#keys, this.entry, history()];
@@ -436,7 +452,7 @@ export abstract class Candidates {
     removal.then(cancel, cancel);
   }
 
-  /** Deletes all keys. If that fails, they expire with the lease. */
+  /** Deletes all keys. If that fails, the keys expire with the lease. */
   #revoke(call: CallOptions): void {
     const revoked = this.#keys?.lease.revoke(call) ?? Promise.resolve();
     revoked.then(
@@ -445,7 +461,7 @@ export abstract class Candidates {
     );
   }
 
-  /** Tells those who have left how the lease has ended. */
+  /** Tells the candidates that have left how the lease has ended. */
   #settleLeft(error: unknown): void {
     const wasDenied = isDenial(error) && isDenial(this.#keys?.lease.signal.reason);
     const isGone = error === undefined || wasDenied || isLeaseGone(error);
@@ -455,7 +471,10 @@ export abstract class Candidates {
     }
   }
 
-  /** For revoking when nobody waits for it. An outage does not count towards the ttl, so it is worth waiting out. */
+  /**
+   * The options for a revoke that nobody waits for. An outage does not count towards the ttl, so the revoke should
+   * outlast the outage.
+   */
   #patiently(): CallOptions {
     return { timeoutMs: Math.min(this.options.ttlMs, REVOKE_MS_MAX) };
   }

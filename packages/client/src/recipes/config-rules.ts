@@ -2,8 +2,8 @@
  * Decides which values live settings have, given the texts of their keys.
  *
  * `set` lists the fields that it leaves out in the key `NAME~removed`, so that a setting can hold a map. If a schema
- * refuses the value without them, all of them keep their defaults. A default of `null` allows anything. Inside a value,
- * any part may be `null`, and the items of a list may lack fields.
+ * refuses the value without these fields, all of them keep their defaults. A default of `null` allows anything. Inside
+ * a value, any part may be `null`, and the items of a list may lack fields.
  */
 import { invalidArgument } from '../base/errors.js';
 import { exactJson, parseExactJson } from '../base/json-integers.js';
@@ -39,11 +39,11 @@ interface SchemaIssue {
 /** What the keys of one setting hold. */
 export interface Stored {
   readonly text: string | undefined;
-  /** The fields that `set` has removed, as JSON. They get no default. */
+  /** The fields that `set` has removed, as JSON. These fields get no default. */
   readonly removed: string | undefined;
 }
 
-/** By the name of the setting. Undefined, or no entry: neither key exists. */
+/** What is stored, by the name of the setting. An undefined or missing entry means that neither key exists. */
 export type Texts = ReadonlyMap<string, Stored | undefined>;
 
 /** Settings that are valid together. All maps are by name. */
@@ -148,7 +148,7 @@ export class ConfigRules {
         if (changes.delete(name)) suspects.push(name);
       }
     }
-    // A problem between two settings may have been blamed on the wrong one.
+    // A problem between two settings may have been blamed on the wrong setting.
     const refused = new Map<string, string>();
     for (const name of suspects) {
       const own = stored.get(name);
@@ -189,7 +189,7 @@ export class ConfigRules {
     return { texts: new Map([...before.texts, ...changes]), inputs, values: new Map([...inputs, ...outputs]) };
   }
 
-  /** Text if the default is text; otherwise JSON, completed by the default. */
+  /** Reads a stored value: as text if the default is text, and otherwise as JSON, completed by the default. */
   #read({ text, removed }: Stored, preset: unknown): unknown {
     if (text === undefined) return preset;
     if (typeof preset === 'string') return text;

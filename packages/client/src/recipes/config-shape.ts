@@ -2,10 +2,10 @@
 
 /** A part of a value that does not have the type of its default. */
 export interface Mismatch {
-  /** Such as `.hosts[2].port`. Empty for the whole value. */
+  /** The path to the part, such as `.hosts[2].port`. Empty for the whole value. */
   readonly path: string;
   readonly found: unknown;
-  /** Such as `a number`. */
+  /** The allowed types in words, such as `a number`. */
   readonly allowed: string;
 }
 
@@ -22,7 +22,7 @@ export function withDefaults(value: unknown, preset: unknown, removed?: unknown)
     name,
     withDefaults(field, fieldOf(preset, name), fieldOf(removed, name)),
   ]);
-  // Unlike an assignment, this keeps a field named `__proto__` as data.
+  // Unlike an assignment, `fromEntries` keeps a field named `__proto__` as data.
   return Object.fromEntries([...kept, ...given]);
 }
 
@@ -54,7 +54,7 @@ export function removedFields(value: unknown, preset: unknown, earlier?: unknown
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
-/** Like {@link findMismatch}, but it does not look inside, and only a default of null allows anything. */
+/** Like {@link findMismatch}, but does not look inside the value, and only a default of null allows anything. */
 export function findShallowMismatch(value: unknown, preset: unknown): Mismatch | undefined {
   if (preset === null || value === preset || (value !== null && kindOf(value) === kindOf(preset))) return undefined;
   return { path: '', found: value, allowed: preset === undefined ? 'nothing, as it has no default' : kindOf(preset) };
@@ -63,7 +63,7 @@ export function findShallowMismatch(value: unknown, preset: unknown): Mismatch |
 /**
  * The first part of `value` whose type none of the `examples` has there. Null, or no example, allows anything. The
  * examples for an item of an array are all items of the default. A default cannot show which of its parts are optional,
- * so each may be null or missing.
+ * so each part may be null or missing.
  */
 export function findMismatch(value: unknown, examples: readonly unknown[], path = ''): Mismatch | undefined {
   if (path !== '' && (value === null || value === undefined)) return undefined;
@@ -109,7 +109,7 @@ function mismatchOfFields(value: Fields, examples: readonly Fields[], path: stri
   return undefined;
 }
 
-/** Undefined for primitives, and for objects that may have hidden state. */
+/** The parts that `isSame` compares. Undefined for primitives, and for objects that may have hidden state. */
 function partsOf(value: unknown): readonly unknown[] | undefined {
   if (Array.isArray(value) || value instanceof Set || value instanceof Map) return [...value];
   if (value instanceof Date) return [value.getTime()];

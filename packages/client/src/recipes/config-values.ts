@@ -1,10 +1,11 @@
-/** All requests of a program read the same settings, so none of them may change one in place. */
+/** All requests of a program read the same settings, so no request may change a setting in place. */
 import { invalidArgument } from '../base/errors.js';
 
 const frozen = new WeakSet<object>();
 
 /**
- * Copies and freezes plain objects and arrays, at any depth. Other objects, which a schema can return, stay as they are.
+ * Copies and freezes plain objects and arrays, at any depth. Other objects, which a schema can return, stay as they
+ * are.
  * @param copies ends cycles
  */
 export function frozenCopy(value: unknown, copies = new Map<object, object>()): unknown {

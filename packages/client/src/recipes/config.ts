@@ -39,15 +39,15 @@ export interface ConfigOptions {
 /** Options of `config` with a Standard Schema. */
 export interface SchemaConfigOptions<Input, Values> extends ConfigOptions {
   /**
-   * One schema for the object of all settings. It gets them with missing fields filled in, checks their types instead
-   * of the defaults, and may be asynchronous. `values` has what it returns.
+   * One schema for the object of all settings. The schema gets the settings with missing fields filled in, checks their
+   * types instead of the defaults, and may be asynchronous. `values` has what the schema returns.
    */
   readonly schema: StandardSchema<Input, Values>;
 }
 
 /**
- * A default for each setting of a schema, also for the optional ones. The index keeps TypeScript from inferring `Input`
- * from the defaults; its built-in type for that would need version 5.4.
+ * A default for each setting of a schema, also for the optional settings. The index keeps TypeScript from inferring
+ * `Input` from the defaults; its built-in type for that would need version 5.4.
  */
 export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]: Input[Name] }][Input extends unknown
   ? 0
@@ -56,7 +56,7 @@ export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]:
 const optionNames: ReadonlySet<string> = new Set(['ifInvalid', 'onInvalid', 'schema', 'shallow']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
-/** After a denial. Only an operator can end that, but the settings must not stay old for ever. */
+/** The delay after a denial. Only an operator can end a denial, but the settings must not stay old for ever. */
 const DENIED_AGAIN_MS = 30_000;
 /** Errors that last until somebody creates the keyspace, or changes the program. */
 const lastingCodes: ReadonlySet<string> = new Set(['KEYSPACE_NOT_FOUND', 'CROSS_SLOT']);
@@ -73,7 +73,7 @@ interface ConfigParts {
   readonly onInvalid: (message: string) => void;
 }
 
-/** Live settings. `Input` is what `set` takes; it differs from `Values` if a schema converts them. */
+/** Live settings. `Input` is what `set` takes; it differs from `Values` if a schema converts the settings. */
 export class Config<Values extends object, Input extends object = Values> {
   /** The current settings. This object is updated in place. The plain objects and arrays in it are frozen. */
   readonly values: Readonly<Values>;
@@ -88,7 +88,7 @@ export class Config<Values extends object, Input extends object = Values> {
   #stored: Texts = new Map();
   /** What `values` shows. */
   #settings: Settings;
-  /** `set` calls are checked one after the other, so that they are sent in order. Never rejects. */
+  /** `set` calls are checked one after the other, so that they are sent in order. This promise never rejects. */
   #lastCheck: Promise<unknown> = Promise.resolve();
   /** `set` calls that are waiting for the watch to reach their revision. */
   #waiting: (Position & { readonly resolve: () => void })[] = [];
@@ -161,7 +161,10 @@ export class Config<Values extends object, Input extends object = Values> {
     return Promise.resolve();
   }
 
-  /** Resolves once `values` is up to date, and follows changes from then on. For {@link openConfig}. @internal */
+  /**
+   * Resolves once `values` is up to date, and follows changes from then on. Only {@link openConfig} calls this.
+   * @internal
+   */
   async start(mayIgnore: boolean): Promise<void> {
     const changes = this.#changes();
     const refused = await this.#take((await changes.next()).value);
@@ -183,7 +186,10 @@ export class Config<Values extends object, Input extends object = Values> {
     return invalidArgument('value', `${problem}. ${advice}`);
   }
 
-  /** Uses the second key only if it must, and a grant on the setting's own key is enough to change its value. */
+  /**
+   * Writes the key of the removed fields only if that is needed, so a grant on the setting's own key is enough to
+   * change its value.
+   */
   async #write(name: string, text: string, removed: string | undefined): Promise<{ readonly revision: number }> {
     const { kv } = this.#deps;
     const key = this.#prefix + name;
@@ -237,7 +243,7 @@ export class Config<Values extends object, Input extends object = Values> {
   }
 
   /**
-   * The next changes are read only after this has resolved, so a slow schema cannot reorder them.
+   * The next changes are read only after this call has resolved, so a slow schema cannot reorder them.
    * @returns the name and the problem of each changed setting that is invalid
    */
   async #take({ rows, revision, history }: LiveKeys): Promise<readonly Refusal[]> {
@@ -268,12 +274,12 @@ export class Config<Values extends object, Input extends object = Values> {
     const { texts, values } = this.#settings;
     this.#settings = settings;
     for (const [name, next] of settings.values) {
-      // A schema returns new objects for all settings, and may compute one from another.
+      // A schema returns new objects for all settings, and may compute one setting from another.
       if (settings.texts.get(name)?.text === texts.get(name)?.text && isSame(next, values.get(name))) continue;
       const [value, old]: unknown[] = [frozenCopy(next), Reflect.get(this.values, name)];
       Reflect.set(this.values, name, value);
       const change = { name, value, old } as ConfigChange<Values>;
-      // Run separately, so that an error in one listener affects nothing else.
+      // Each listener runs separately, so that an error in one listener affects nothing else.
       for (const listener of this.#listeners) void Promise.resolve(change).then(listener);
     }
   }

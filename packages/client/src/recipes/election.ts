@@ -24,7 +24,7 @@ export interface WithLeadershipOptions extends Pick<OwnershipOptions, 'ttl'> {
   readonly value?: string | undefined;
 }
 
-/** Held by the program that is the leader. */
+/** The leadership that a program holds while it is the leader. */
 export class Leadership extends Ownership {
   /** Steps down, so that the next candidate becomes the leader. Succeeds even if the leadership was already lost. */
   resign(): Promise<void> {
@@ -36,7 +36,7 @@ export class Leadership extends Ownership {
 export interface Leader {
   /** The text that the leader passed to `elect`. */
   readonly value: string;
-  /** Its fencing token, higher than that of every earlier leader. */
+  /** The leader's fencing token, higher than the token of every earlier leader. */
   readonly token: number;
 }
 
@@ -86,7 +86,9 @@ interface Term {
   readonly signal: AbortSignal | undefined;
 }
 
-/** One term. After the caller's signal it lasts until `run` has ended, so that no successor begins earlier. */
+/**
+ * Runs one term. After the caller's signal, the term lasts until `run` has ended, so that no successor begins earlier.
+ */
 async function lead(deps: RecipeDeps, { wanted, held, run, signal }: Term): Promise<'done' | 'lost'> {
   const [stop, owned] = [new AbortController(), held.ownership.signal];
   const listeners = [owned, signal].map((each) => each && deps.aborts.listen(each, () => stop.abort(each.reason)));
@@ -105,7 +107,7 @@ async function lead(deps: RecipeDeps, { wanted, held, run, signal }: Term): Prom
     return hasResigned ? 'done' : 'lost';
   } finally {
     for (const stopListening of listeners) stopListening?.();
-    // If resigning fails, the leadership expires. The end of a lost one would only wait for the outage.
+    // If resigning fails, the leadership expires. Ending a lost leadership would only wait for the outage.
     if (!owned.aborted) await pause(deps, RESIGN_MS, held.end());
   }
 }
@@ -116,7 +118,10 @@ function isInterruption(error: unknown): boolean {
   return typeof error === 'object' && error !== null && 'name' in error && error.name === 'AbortError';
 }
 
-/** A call of the work can meet the loss, or an outage, before the lease does. A second call tells whether it has. */
+/**
+ * A call of the work can meet the loss, or an outage, before the lease does. A second call tells whether that has
+ * happened.
+ */
 async function showsLoss({ kv }: RecipeDeps, leadership: Leadership, error: unknown): Promise<boolean> {
   const mayBeLoss = (cause: unknown): boolean =>
     cause instanceof ClientError && (cause.code === 'CONDITION_FAILED' || outageCodes.has(cause.code));
@@ -142,7 +147,10 @@ export async function* leaders(
     candidatesPrefix({ kind: 'election', ...(await storedName(deps, name, options)) });
   let last: KeyValue | undefined;
   let hasReported = false;
-  /** The candidates when they were last sorted, the leader at the end. Those who came since then are behind them all. */
+  /**
+   * The candidates when they were last sorted, the leader at the end. Candidates that came since then are behind them
+   * all.
+   */
   let line: KeyValue[] = [];
   let sortedIn: History | undefined;
   for await (const { prefix, rows, history } of liveKeys(deps, prefixOf, options.signal)) {

@@ -1,6 +1,6 @@
 /**
- * The candidates of one client for a lock or an election with one owner. The entry of their lease stands for the first in
- * line, which watches the one key before its own.
+ * The candidates of one client for a lock or an election with one owner. The entry of their lease stands for the first
+ * candidate in line, which watches the one key before its own.
  */
 import type { CallOptions } from '../kv/call-options.js';
 import type { Candidate } from './candidate.js';
@@ -8,7 +8,10 @@ import { Candidates, STEP_KEYS_MAX } from './candidates.js';
 import type { Entered, Look, OwnershipKeys } from './ownership-keys.js';
 import type { UntilOptions } from './watch-until.js';
 
-/** An owner usually says when it leaves. Only after this time is its key watched, in case somebody deletes it. */
+/**
+ * An owner usually says when it leaves. So the owner's key is only watched after this time, in case somebody deletes
+ * the key.
+ */
 const OWNER_WATCH_DELAY_MS = 250;
 
 export class ExclusiveCandidates extends Candidates {
@@ -22,7 +25,7 @@ export class ExclusiveCandidates extends Candidates {
       if (look !== undefined) this.#follow(keys, first, look);
       if (this.hasOwner) return;
     } else if (this.entry?.part === 'none' && first !== undefined) {
-      // Without the entry, other programs would miss the later keys if somebody deleted the owner's.
+      // Without the entry, other programs would miss the later keys if somebody deleted the owner's key.
       this.entry = await keys.writeEntry(this.entry, this.call());
       return;
     } else if (this.#isHandOver()) {
@@ -49,8 +52,9 @@ export class ExclusiveCandidates extends Candidates {
   }
 
   /**
-   * A lone candidate for a lock tries to take it with one key. With a spare lease, that is all its first write does, and a
-   * second write takes the time that the grant has saved. The value of an election can be too large to be sent twice.
+   * A lone candidate for a lock tries to take it with one key. With a spare lease, the first write does nothing else,
+   * and a second write takes the time that the grant has saved. The value of an election can be too large to be sent
+   * twice.
    */
   async #writeFirst(
     keys: OwnershipKeys,
@@ -66,14 +70,14 @@ export class ExclusiveCandidates extends Candidates {
   }
 
   /**
-   * Whether only the entry's candidate has left, and another is in line. Then the entry stays before all new keys, so they
-   * can be written while it moves, in the same sync.
+   * Whether only the entry's candidate has left, and another candidate is in line. Then the entry stays before all new
+   * keys, so the new keys can be written while the entry moves, in the same sync.
    */
   #isHandOver(): boolean {
     return this.line.size > 0 && this.left.size === 1 && this.left.first?.registration?.id === this.entry?.id;
   }
 
-  /** Moves the entry to the first in line, and finds out whether that is the owner. */
+  /** Moves the entry to the first candidate in line, and finds out whether that candidate is the owner. */
   async #advance(keys: OwnershipKeys): Promise<void> {
     const old = this.entry;
     const { first } = this.line;
@@ -92,7 +96,7 @@ export class ExclusiveCandidates extends Candidates {
     if (look !== undefined && first !== undefined && first === this.line.first) this.#follow(keys, first, look);
   }
 
-  /** Acts on what the first in line has seen. */
+  /** Acts on what the first candidate in line has seen. */
   #follow(keys: OwnershipKeys, first: Candidate, { own, before, revision }: Look): void {
     this.stopWatching();
     if (own === undefined) {

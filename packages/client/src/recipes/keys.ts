@@ -61,8 +61,8 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
    */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(KeyValue | undefined)[]>;
   /**
-   * Writes any number of keys. Not atomic: it works in steps, and `options` apply to each write. Up to 128 keys can
-   * share a revision. Writes nothing if an entry is invalid. If a key is given twice, its last value counts.
+   * Writes any number of keys. The call is not atomic: it works in steps, and `options` apply to each write. Up to 128
+   * keys can share a revision. Writes nothing if an entry is invalid. If a key is given twice, its last value counts.
    * @example
    * await kv.setMany({ 'user/1': 'Ann', 'user/2': 'Bob' }, { ttl: '1h' });
    */
@@ -70,15 +70,15 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
   /** Counts the keys that `list` would return, without fetching them. */
   count(options?: Omit<ListOptions, 'keysOnly' | 'cursor'>): Promise<number>;
   /**
-   * Deletes all keys with a prefix. Not atomic: it works in steps, so readers may see only some of the keys deleted.
-   * `options` apply to each step.
+   * Deletes all keys with a prefix. The call is not atomic: it works in steps, so readers may see only some of the keys
+   * deleted. `options` apply to each step.
    */
   deletePrefix(prefix: Bytes, options?: CallOptions): Promise<DeletePrefixResult>;
   /**
    * Watches a key, a prefix, a range or all keys. Delivers each change exactly once and in order, even if servers fail.
-   * Without `fromRevision` or `cursor`, it can miss changes until {@link Watch.started} resolves. This client's writes to
-   * its keys wait for that, but for at most a second, or a quarter of their time limit. Throws INVALID_ARGUMENT or
-   * KEY_TOO_LARGE for wrong options; other errors reject when reading, see {@link Watch}.
+   * Without `fromRevision` or `cursor`, the watch can miss changes until {@link Watch.started} resolves. This client's
+   * writes to the watched keys wait for that start, but for at most a second, or a quarter of their time limit. Throws
+   * INVALID_ARGUMENT or KEY_TOO_LARGE for wrong options; other errors reject when reading, see {@link Watch}.
    */
   watch(options?: WatchOptions): Watch;
   /** The same calls with JSON values. */

@@ -7,9 +7,9 @@ import { needsNewKeys, needsNewRead, type RecipeDeps } from './recipe.js';
 
 export interface LiveKeys {
   readonly prefix: string;
-  /** All rows by key. Changes update the map in place; each list makes a new one. */
+  /** All rows by key. Changes update the map in place; each list makes a new map. */
   readonly rows: ReadonlyMap<string, KeyValue>;
-  /** The revision of `rows`. 0 if they have several slots. */
+  /** The revision of `rows`. 0 if the rows have several slots. */
   readonly revision: number;
   /** The history of that revision. */
   readonly history: History;
@@ -23,18 +23,18 @@ export interface Rows {
 }
 
 interface LiveOptions {
-  /** For each page of a list. */
+  /** The time limit for each page of a list. */
   readonly timeoutMs?: number;
   readonly spansSlots?: boolean;
   readonly newRows?: () => Rows;
-  /** If such a watch is closed, the next one begins where it was. */
+  /** Replaces `kv.watch`. If such a watch is closed, the next watch begins where the closed watch was. */
   readonly watch?: (options: WatchOptions) => AsyncIterable<WatchBatch>;
 }
 
 /**
  * Yields all keys now and after each batch of changes. Ends only with an error: CANCELLED once the signal aborts or the
  * client closes.
- * @param prefixOf is asked before each list; its keys must have one slot, unless `spansSlots` is set
+ * @param prefixOf is asked before each list; the keys with that prefix must have one slot, unless `spansSlots` is set
  */
 export async function* liveKeys(
   { kv, history }: Pick<RecipeDeps, 'kv' | 'history'>,

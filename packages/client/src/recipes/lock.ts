@@ -7,8 +7,9 @@ import { checkCount, type RecipeDeps, wallMs } from './recipe.js';
 /** Options of `lock` and `withLock`. */
 export interface LockOptions extends OwnershipOptions {
   /**
-   * How many callers may hold the lock at once, which makes it a semaphore. Default: 1. If callers give different limits,
-   * it never has more holders than the lowest limit among them. A `token` cannot fence several holders; use `guard`.
+   * How many callers may hold the lock at once, which makes it a semaphore. Default: 1. If callers give different
+   * limits, the lock never has more holders than the lowest limit among them. A `token` cannot fence several holders;
+   * use `guard`.
    */
   readonly limit?: number | undefined;
 }

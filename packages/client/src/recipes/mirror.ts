@@ -1,9 +1,9 @@
 /**
  * A local copy of the keys with a prefix, which `liveKeys` keeps current.
  *
- * It is cut off at once if its connection breaks, within twice `keepaliveMs` if that goes silent, and after about 6 s
- * if its node has no leader. A slow node only leaves it behind. After a restore or a missed compaction, the old copy
- * answers until a new one is complete.
+ * The copy is cut off at once if its connection breaks, within twice `keepaliveMs` if the connection goes silent, and
+ * after about 6 s if its node has no leader. A slow node only makes the copy lag. After a restore or a missed
+ * compaction, the old copy answers until a new copy is complete.
  */
 import { type Bytes, exactText, toBytes, toText } from '../base/bytes.js';
 import { checkOptions, shownOption } from '../base/call-options-check.js';
@@ -42,13 +42,13 @@ const syncNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs']);
 const optionNames: ReadonlySet<string> = new Set([...syncNames, 'maxBytes']);
 
 /**
- * A local copy of the keys with a prefix. It can be behind the store, but never shows a part of a transaction. All
- * readers get the same rows, so don't change their bytes. Once it has ended, reads throw the reason.
+ * A local copy of the keys with a prefix. The copy can be behind the store, but never shows a part of a transaction.
+ * All readers get the same rows, so don't change their bytes. Once the mirror has ended, reads throw the reason.
  */
 export class Mirror implements Iterable<KeyValue> {
   /** The same keys with JSON values. */
   readonly json = {
-    /** Parses the value at each call. Throws INVALID_ARGUMENT if it is not JSON. `T` is not checked. */
+    /** Parses the value at each call. Throws INVALID_ARGUMENT if the value is not JSON. `T` is not checked. */
     get: <T = unknown>(key: Bytes): JsonValue<T> | undefined => {
       const row = this.get(key);
       return row && new JsonValue<T>(row);
@@ -61,10 +61,13 @@ export class Mirror implements Iterable<KeyValue> {
   #rows: Rows['rows'] | undefined;
   /** The rows in key order, until the next change. */
   #sorted: readonly KeyValue[] | undefined;
-  /** Calls of `sync` are numbered: a watch can only answer those that came before it. The opening has 0. */
+  /**
+   * Calls of `sync` are numbered, because a watch can only answer the calls that came before it. The opening of the
+   * mirror has the number 0.
+   */
   #syncs = 0;
   readonly #waiting = new Map<number, Deferred<void>>();
-  /** Begins a watch for new calls of `sync`. Undefined while one is on its way. */
+  /** Begins a watch for new calls of `sync`. Undefined while a watch is starting. */
   #refresh: (() => void) | undefined;
   #isOpen = false;
   #isCutOff = true;
@@ -118,7 +121,7 @@ export class Mirror implements Iterable<KeyValue> {
     return this.#read().size;
   }
 
-  /** Takes the whole key, as {@link Kv.get} does. Throws INVALID_ARGUMENT if it does not begin with the prefix. */
+  /** Takes the whole key, as {@link Kv.get} does. Throws INVALID_ARGUMENT if the key does not begin with the prefix. */
   get(key: Bytes): KeyValue | undefined {
     const name = typeof key === 'string' ? key : nameOf(toBytes('key', key));
     const row = this.#read().get(name);
@@ -133,8 +136,8 @@ export class Mirror implements Iterable<KeyValue> {
   }
 
   /**
-   * Resolves when the mirror has every write that was acknowledged before this call. Rejects with TIMEOUT if it stays
-   * cut off.
+   * Resolves when the mirror has every write that was acknowledged before this call. Rejects with TIMEOUT if the mirror
+   * stays cut off.
    */
   async sync(options: CallOptions = {}): Promise<void> {
     checkOptions(options, syncNames);
@@ -162,7 +165,7 @@ export class Mirror implements Iterable<KeyValue> {
     return this.#rows;
   }
 
-  /** Resolves at the end. Never rejects. */
+  /** Resolves when the mirror ends. Never rejects. */
   async #follow(bytesMax: number, timeoutMs: number, onListed: () => void): Promise<void> {
     const { closer } = this.#deps;
     const stopListening = closer.onClosing(() => this.#end(closer.error()));
@@ -223,7 +226,10 @@ export class Mirror implements Iterable<KeyValue> {
     return watch;
   }
 
-  /** A refused watch only ends, so the next one begins at the same position: a new list would load a full node further. */
+  /**
+   * A refused watch only ends, so the next watch begins at the same position: a new list would load a full node
+   * further.
+   */
   async *#unlessFull(watch: Watch): AsyncGenerator<WatchBatch> {
     try {
       yield* watch;

@@ -1,15 +1,21 @@
-/** Tells an owner that its key was deleted by hand. It reads the key, because a watch for each lock would use up a node's watches. */
+/**
+ * Tells an owner that its key was deleted by hand. The key is read regularly, because a watch for each lock would use
+ * up a node's watches.
+ */
 import type { ClientClock } from '../base/deps.js';
 import { Ending } from '../base/ending.js';
 import { scheduleShared } from '../base/shared-timers.js';
 import type { RecipeDeps } from './recipe.js';
 
-/** As often as the keep-alives, as a fraction of the ttl. */
+/** The time between two reads, as a fraction of the ttl. The keep-alives are sent just as often. */
 const READ_PART = 1 / 3;
 /** The largest timeout that a call supports. */
 const READ_MS_MAX = 3_600_000;
 
-/** By a test node's clock, the reads of its owners. It runs them itself, because the clock of its keep-alives stands still. */
+/**
+ * The regular reads of the owners on each test node, by the node's clock. A test node runs these reads itself, because
+ * the clock of its keep-alives stands still.
+ */
 export const readsOfTestNodes = new WeakMap<ClientClock, Set<() => unknown>>();
 
 export function checkOwnKey(deps: RecipeDeps, key: string, ttlMs: number, ownership: Ending, onGone: () => void): void {
@@ -21,7 +27,7 @@ export function checkOwnKey(deps: RecipeDeps, key: string, ttlMs: number, owners
   });
 }
 
-/** Calls `read` beside the keep-alives of a lease, until the end or the abort. It must not reject. */
+/** Calls `read` beside the keep-alives of a lease, until the end or the abort. `read` must not reject. */
 export function readRegularly(
   deps: RecipeDeps,
   everyMs: number,

@@ -1,23 +1,23 @@
 /**
- * The keys of a lock or an election, and how a candidate finds the one before it without listing them all.
+ * The keys of a lock or an election, and how a candidate finds the candidate before it without listing all candidates.
  *
- * Each candidate has a key `locks/NAME/ID`, and the one with the lowest create revision is the owner. Stored keys
- * and clients of 0.7.0 follow this rule, so it must stay. The candidates of one client share a lease, and each such lease
- * has one entry in an index, whose value is the ID of its first candidate:
+ * Each candidate has a key `locks/NAME/ID`, and the candidate with the lowest create revision is the owner. Stored keys
+ * and clients of 0.7.0 follow this rule, so the rule must stay. The candidates of one client share a lease, and each
+ * such lease has one entry in an index, whose value is the ID of its first candidate:
  *
  * - `lock-order/NAME/new/ID` is written together with the candidate's key, when its revision is not known yet.
- * - `lock-order/NAME/at/PLACE` replaces it if the candidate has to wait. Places count down as revisions go up, so the
- *   next key in the index is the candidate before.
+ * - `lock-order/NAME/at/PLACE` replaces that entry if the candidate has to wait. Places count down as revisions go up,
+ *   so the next key in the index is the candidate before.
  *
- * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. etcd's Lock service with
- * the name `locks/NAME` writes candidates without an entry, as early versions did. Their IDs sort before {@link INDEXED},
- * and those keys are listed.
+ * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. etcd's Lock
+ * service with the name `locks/NAME` writes candidates without an entry, as early versions did. Their IDs sort before
+ * {@link INDEXED}, and those keys are listed.
  *
- * A lock that is free is one such key: its candidate writes it on the condition that the lock has no other. That lease
- * gets its entry only before it writes a second key.
+ * The owner of a lock that was free has only one such key, which it writes on the condition that the lock has no other
+ * key. The owner's lease gets its entry only before it writes a second key.
  *
- * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Its entries are only read by plain locks. That
- * of its waiters stays `new`. When the key of such an entry is gone, a plain lock lists all keys.
+ * A lock with a limit above 1 has several owners: see `semaphore-line.ts`. Only plain locks read the entries of such a
+ * lock. The entry of its waiters stays `new`. When the key of such an entry is gone, a plain lock lists all keys.
  *
  * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */
@@ -50,25 +50,25 @@ export interface Ownable {
 /** A candidate whose key is written. */
 export interface Registration {
   readonly id: string;
-  /** The create revision of its key. */
+  /** The create revision of the candidate's key. */
   readonly token: number;
 }
 
 /** A lease's entry in the index. */
 export interface Entry {
   readonly key: string;
-  /** The candidate that it stands for. */
+  /** The candidate that the entry stands for. */
   readonly id: string;
-  /** Its part of the index. `none`: its candidate has found the lock free, so the entry is not written. */
+  /** The entry's part of the index. With `none`, the candidate has found the lock free, so the entry is not written. */
   readonly part: 'new' | 'at' | 'none';
 }
 
 /** What a candidate saw at `revision`. */
 export interface Look {
   readonly revision: number;
-  /** Its own key; undefined if that is gone. */
+  /** The candidate's own key. Undefined if that key is gone. */
   readonly own: Registration | undefined;
-  /** The key of an earlier candidate. Undefined if there is none, so this one is the owner. */
+  /** The key of an earlier candidate. Undefined if there is none, so this candidate is the owner. */
   readonly before: string | undefined;
 }
 
@@ -105,7 +105,7 @@ export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
 /** The keys of one lease's candidates. */
 export class OwnershipKeys {
   readonly lease: Lease;
-  /** Of the keys of all candidates. */
+  /** The prefix of the keys of all candidates. */
   readonly prefix: string;
   readonly #kv: RecipeDeps['kv'];
   readonly #txn: Keys['txn'];
@@ -149,7 +149,10 @@ export class OwnershipKeys {
     return (part === 'none' ? txn : txn.delete(key)).commit(call);
   }
 
-  /** Moves the key of an owner to this lease, unless it is gone. It keeps its create revision, and so its place. */
+  /**
+   * Moves the key of an owner to this lease, unless the key is gone. The key keeps its create revision, and so its
+   * place.
+   */
   async adopt(own: Registration, value: string, call: CallOptions): Promise<Entered> {
     const entry = this.entryAt(own);
     const { revision, succeeded } = await this.#txn()
@@ -160,14 +163,18 @@ export class OwnershipKeys {
     return { revision, own: succeeded ? own : undefined, before: undefined, entry };
   }
 
-  /** Takes a lock that is free, with one key. Otherwise it writes nothing, and resolves with undefined. */
+  /**
+   * Takes a lock that is free, with one key. If the lock is not free, the call writes nothing, and resolves with
+   * undefined.
+   */
   async takeFree(value: string, call: CallOptions): Promise<Entered | undefined> {
     const { revision, succeeded } = await this.#ifFree(value).commit(call);
     return succeeded ? this.#takenAt(revision) : undefined;
   }
 
   /**
-   * Writes a new entry and its candidate's key. All other candidates are before it, so any of them will do.
+   * Writes a new entry and its candidate's key. All other candidates are before the new candidate, so it can wait for
+   * any of them.
    * @param mayTakeFree whether the same write first tries {@link takeFree}
    */
   async enter(value: string, call: CallOptions, mayTakeFree = false): Promise<Entered> {
@@ -189,7 +196,7 @@ export class OwnershipKeys {
     return { ...look, entry };
   }
 
-  /** Makes the changes, and finds a candidate before the given one, which must be the first of its lease. */
+  /** Makes the changes, and finds a candidate before the given candidate, which must be the first of its lease. */
   async look(own: Registration, changes: Changes, call: CallOptions): Promise<Look> {
     const key = this.keyOf(own.id);
     const { lease } = this;
@@ -222,14 +229,17 @@ export class OwnershipKeys {
     let before = next.rows.find(isForeign)?.text() ?? (await lastIn(fresh, fresh.prefix, freshSample));
     if (before === undefined) before = await lastIn(unindexed, this.prefix, unindexedSample);
     else if ((await this.#kv.get(this.keyOf(before), read)) === undefined) {
-      // Somebody has deleted that key to break the lock. Its entry hides the others of its lease.
+      // Somebody has deleted that key to break the lock. The key's entry hides the other candidates of its lease.
       const all = { prefix: this.prefix, keysOnly: true };
       before = await lastIn(all, this.prefix);
     }
     return { revision, own, before: before === undefined ? undefined : this.keyOf(before) };
   }
 
-  /** A transaction, because it passes a burst of writes, and because an older node would ignore a new condition of `set`. */
+  /**
+   * The conditional write is a transaction, because a transaction passes a burst of writes, and because an older node
+   * would ignore a new condition of `set`.
+   */
   #ifFree(value: string): TxnBuilder {
     return (this.#txn() as TxnBuilder)
       .ifAll([this.prefix, this.prefix + AFTER_IDS], 'version', '=', 0)
@@ -242,7 +252,10 @@ export class OwnershipKeys {
   }
 }
 
-/** A server advises a grant on the key that it refused, which no other lease uses. This names the prefixes instead. */
+/**
+ * A server advises a grant on the key that it refused, which no other lease uses. The new message names the prefixes
+ * instead.
+ */
 export function withGrants(
   error: unknown,
   ownable: (Ownable & StoredName) | undefined,

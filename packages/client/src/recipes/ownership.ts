@@ -1,5 +1,5 @@
 /**
- * Ownership of a name, for locks and elections: one caller's wait, and what it gets. Candidates become the
+ * Ownership of a name, for locks and elections: one caller's wait, and what the caller gets. Candidates become the
  * owner in order of arrival. `ownership-keys.ts` describes their keys, and `candidates.ts` makes the calls.
  */
 import { checkOptions } from '../base/call-options-check.js';
@@ -34,9 +34,12 @@ export interface OwnershipOptions {
 export const ownershipOptionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
 const TTL_MS_DEFAULT = 10_000;
 const TTL_MS_MIN = 100;
-/** How long after `wait` the servers may take to say whether the lock is free. With `wait: 0`, that is all they get. */
+/**
+ * How long after `wait` the servers may take to say whether the lock is free. With `wait: 0`, the servers get only this
+ * time.
+ */
 const ANSWER_MS = 2_000;
-/** Lets a call time out first, because its error says more. */
+/** A wait ends this much later, so that its call to the server times out first. The call's error says more. */
 const ERROR_MS = 100;
 /** How long a candidate that gives up waits until its key is deleted. The attempt continues after that. */
 const WITHDRAW_MS = 1_000;
@@ -46,24 +49,24 @@ const PAUSE_MS = 100;
 const lostCodes: ReadonlySet<string> = new Set(['HISTORY_CHANGED', 'LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'COMPACTED']);
 export const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE', 'STOPPED', 'TOO_MANY_REQUESTS']);
 
-/** For each client, its candidates by prefix, and then by ttl and limit. */
+/** The candidates of each client, by prefix, and then by ttl and limit. */
 const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<string, Candidates>>>();
 
 /** The lock or election to acquire, and the value that others can read about the owner. */
 export interface Wanted extends Ownable {
   readonly value: string;
-  /** How many owners there may be. Default: 1. The value must name it, too. */
+  /** How many owners there may be. Default: 1. The value must name the limit, too. */
   readonly limit?: number;
-  /** Wait out an outage even before the first answer of a server. */
+  /** Whether to wait out an outage even before the first answer of a server. */
   readonly isPatient?: boolean;
 }
 
 /** What an owner has. */
 export interface Held extends SpanSource {
-  /** As it is stored, so that it can guard a transaction below another prefix. */
+  /** The owner's key as it is stored, so that the key can guard a transaction below another prefix. */
   readonly key: Uint8Array;
   readonly token: number;
-  /** Later candidates of this client may share it. */
+  /** The owner's lease. Later candidates of this client may share it. */
   readonly lease: Lease;
   readonly ownership: { readonly signal: AbortSignal };
   readonly end: () => Promise<void>;
@@ -74,8 +77,9 @@ export class Ownership {
   /** The name of the lock or election. */
   readonly name: string;
   /**
-   * A fencing token, higher than that of every earlier owner. Pass it to external storage, which can then block earlier
-   * owners by rejecting any token lower than the highest it has seen. That does not work for a lock with a `limit` above 1.
+   * A fencing token, higher than the token of every earlier owner. Pass it to external storage, which can then block
+   * earlier owners by rejecting any token lower than the highest it has seen. That does not work for a lock with a
+   * `limit` above 1.
    */
   readonly token: number;
   readonly #kind: Ownable['kind'];
@@ -89,9 +93,9 @@ export class Ownership {
   }
 
   /**
-   * Aborts when ownership ends. If the cluster is unreachable, it aborts before another program can become the owner,
-   * so that work can stop in time. If its key is deleted by hand, it aborts within the ttl. A suspended process may notice
-   * too late; use {@link Ownership.guard} to block its writes.
+   * Aborts when ownership ends. If the cluster is unreachable, the signal aborts before another program can become the
+   * owner, so that work can stop in time. If the owner's key is deleted by hand, the signal aborts within the ttl. A
+   * suspended process may notice too late; use {@link Ownership.guard} to block its writes.
    */
   get signal(): AbortSignal {
     return this.#held.ownership.signal;
@@ -119,7 +123,7 @@ export class Ownership {
   /** Gives up ownership. */
   protected end(): Promise<void> {
     const ended = traced(this.#kind === 'lock' ? 'lock.release' : 'leadership.resign', this.#held, this.#held.end);
-    // Programs need not await it.
+    // Programs need not await the promise.
     ended.catch(() => undefined);
     return ended;
   }
@@ -191,7 +195,7 @@ interface Waiting {
   readonly what: string;
 }
 
-/** A place of a semaphore has its own lease, so that a revoke can free it, and no other. */
+/** A place of a semaphore has its own lease, so that a revoke frees this place and no other place. */
 async function moveToOwnLease(deps: RecipeDeps, shared: Waiting): Promise<readonly [Waiting, Outcome]> {
   const { value, registration } = shared.candidate;
   const candidates = new ExclusiveCandidates(deps, {
@@ -202,7 +206,7 @@ async function moveToOwnLease(deps: RecipeDeps, shared: Waiting): Promise<readon
   const own = { ...shared, candidates, candidate: new Candidate(value, registration) };
   const began = deps.history();
   const outcome = await waitInLine(deps, own);
-  // A backup can bring back the key together with earlier ones.
+  // A backup can bring back the key together with earlier keys.
   const isVoid = outcome.kind === 'owner' && deps.history() !== began;
   // The key has moved, so the old line must not delete it.
   if (outcome.kind === 'owner') shared.candidate.registration = undefined;

@@ -2,12 +2,14 @@
  * A rate limit that all programs of a cluster share: a counter that expires at the end of its window.
  *
  * The counter of the first period under a name is `limits/NAME`, which is where early versions stored every period.
- * The key `limit-periods/first/NAME` says which period that is, and every other period counts in `limit-periods/MS/NAME`.
+ * The key `limit-periods/first/NAME` says which period that is, and every other period counts in
+ * `limit-periods/MS/NAME`.
  *
- * Programs must agree on the counter of a period. If it has both a counter of its own and the reservation of
- * `limits/NAME`, the older one holds. So a call that may have created either of them looks again.
+ * Programs must agree on the counter of a period. If a period has both a counter of its own and the reservation of
+ * `limits/NAME`, the older of the two keys decides. So a call that may have created either key looks again.
  *
- * A sharded keyspace never had that layout, so every period has its own counter. One key needs no tag.
+ * A sharded keyspace never had that layout, so every period has its own counter. A counter is a single key, and so
+ * needs no tag.
  */
 import { rateLimitKeys } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -41,16 +43,18 @@ export interface RateLimitResult {
   readonly resetMs: number;
 }
 
-/** What a client last saw of a counter. It saves reads; only the servers decide whether a call is allowed. */
+/**
+ * What a client last saw of a counter. Remembering this saves reads; only the servers decide whether a call is allowed.
+ */
 interface Window {
   readonly id: string;
   readonly key: string;
   /** Whether the key is `limits/NAME`. */
   readonly isReserved: boolean;
   readonly history: History;
-  /** Whether the call that found it has begun it, and was counted. */
+  /** Whether the call that found the window has also begun it, and was counted. */
   readonly isBegun?: boolean;
-  /** On the client's clock. */
+  /** When the window ends, on the client's clock. */
   readonly endMs: number;
   count: number;
 }
@@ -63,14 +67,17 @@ interface Limit {
 }
 
 const optionNames: ReadonlySet<string> = new Set(['limit', 'per', 'cost', 'signal', 'timeoutMs']);
-/** The key with the first period outlives the counter by at least this, so that no other period takes a live counter. */
+/**
+ * The key with the first period outlives the counter by at least this time, so that no other period takes a live
+ * counter.
+ */
 const OUTLIVE_MS = 1_000;
 /** Servers differ a little in how much time they see left. */
 const TTL_SLACK_MS = 250;
 /** How many windows a client remembers. */
 const WINDOWS_MAX = 100_000;
 
-/** The newest windows that a client has seen. The oldest are forgotten when they end. */
+/** The newest windows that a client has seen. The oldest windows are forgotten when they end. */
 class Windows {
   readonly #byId = new Map<string, Window>();
   readonly #ids = new LinkedSet<string>();
@@ -144,8 +151,8 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
 }
 
 /**
- * Finds the counter of this period. If `limits/NAME` is free, reserves it.
- * @param firstCount if the name has no keys, its counter begins with this, in the same write
+ * Finds the counter of this period. If `limits/NAME` is free, the call reserves it.
+ * @param firstCount if the name has no keys, its counter begins with this count, in the same write
  */
 async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): Promise<Window> {
   const { kv, clock, history, isSharded } = deps;
@@ -171,7 +178,8 @@ async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): 
     if (isOwnOnly) return windowOf(ownKey, await kv.get(ownKey, call()));
     const [first, own, period] = await Promise.all([firstKey, ownKey, periodKey].map((key) => kv.get(key, call())));
     const firstMs = first === undefined ? perMs : (first.ttlMs ?? Number.POSITIVE_INFINITY);
-    // A counter that an early version stored has no period. If it has more time left than this one, it is not its own.
+    // A counter that an early version stored has no period. If the counter has more time left than this period lasts,
+    // it belongs to another period.
     const isTaken = firstMs > perMs + TTL_SLACK_MS || (period !== undefined && period.text() !== `${perMs}`);
     const isOwnOlder = own !== undefined && (period === undefined || own.createRevision < period.createRevision);
     if (isTaken || isOwnOlder) return windowOf(ownKey, own);

@@ -15,7 +15,7 @@ import type { WatchBatch, WatchOptions } from '../watch/watch-types.js';
 import type { Keys } from './keys.js';
 import type { JobWorker } from './queue/formats/claim-token.js';
 
-/** A client has all of this, and so has a node, which runs recipes for its HTTP routes. */
+/** What recipes need. A client has all of it, and so has a node, which runs recipes for its HTTP routes. */
 export interface RecipeDeps {
   readonly kv: Pick<Keys, 'get' | 'getMany' | 'list' | 'count' | 'set' | 'delete' | 'increment' | 'txn' | 'lease'> & {
     watch(options: WatchOptions): AsyncIterable<WatchBatch>;
@@ -30,33 +30,38 @@ export interface RecipeDeps {
   /** Resolves when the range has an unclaimed key, when the client is in another history, or when the signal aborts. */
   readonly waitUnclaimed: (range: ClaimRange, signal: AbortSignal) => Promise<void>;
   readonly keyspace: string;
-  /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
+  /** The prefix that `kv` puts before all keys. The prefix is only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
   readonly isSharded: VerbDeps['isSharded'];
   /** Waits until all servers have a feature level. Rejects with TIMEOUT, and names the reason. */
   readonly untilLevel: (level: number, options: CallOptions) => Promise<unknown> | undefined;
-  /** Known once `isSharded` has answered. */
+  /** Whether the keyspace is a cache. This is known once `isSharded` has answered. */
   readonly isCache: () => boolean;
   readonly strictJson: boolean;
   readonly spans: boolean;
   readonly clock: ClientClock;
-  /** The clock of the keep-alives. It differs only on a test node. */
+  /** The clock of the keep-alives. It differs from `clock` only on a test node. */
   readonly upkeep: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;
-  /** The client's present history. A revision that was read in an earlier one must not be used. */
+  /** The client's present history. A revision that was read in an earlier history must not be used. */
   readonly history: () => History;
   /** The error for what belonged to an earlier history. */
   readonly historyEnded: (consequence: string) => ClientError;
-  /** The same for a client and all its views in one keyspace. */
+  /** An object that is the same for a client and all its views in one keyspace. */
   readonly owner: object;
-  /** The calls of `kv` go on while it is closing. So a recipe tells it about its writes, and ends its waits itself. */
+  /**
+   * The calls of `kv` go on while it is closing. So a recipe tells the closer about its writes, and ends its waits
+   * itself.
+   */
   readonly closer: Closer;
-  /** Only for a result of `prefix()` or `keyspace()`, which a program may make anew for each request. */
+  /**
+   * Only a result of `prefix()` or `keyspace()` has this field. A program may make such a view anew for each request.
+   */
   readonly view?: View | undefined;
   /** What the value of a lock, and the mark of a job, say about their holder. */
   readonly process: JobWorker | undefined;
-  /** As `kv.txn`, but it shares a message with other writes. */
+  /** Like `kv.txn`, but the transaction shares a message with other writes. */
   readonly batchedTxn: Keys['txn'];
   readonly spareLeases: SpareLeases;
   /** Keeps a spare lease alive, until `kv` is closed. */
@@ -74,19 +79,21 @@ export function needsNewRead(error: unknown): boolean {
   return error instanceof ClientError && (error.code === 'COMPACTED' || error.code === 'HISTORY_CHANGED');
 }
 
-/** Whether a call has failed because its keys had no tag, and the keyspace was created again with shards since `before`. */
+/**
+ * Whether a call has failed because its keys had no tag, and the keyspace was created again with shards since `before`.
+ */
 export function needsNewKeys(error: unknown, { history }: Pick<RecipeDeps, 'history'>, before: History): boolean {
   return error instanceof ClientError && error.code === 'CROSS_SLOT' && history() !== before;
 }
 
-/** For recipes that rely on a key staying until its time to live ends. Call `isSharded` first. */
+/** Throws in a cache, for recipes that rely on a key staying until its time to live ends. Call `isSharded` first. */
 export function refuseCache({ isCache, keyspace }: Pick<RecipeDeps, 'isCache' | 'keyspace'>, recipes: string): void {
   if (!isCache()) return;
   const message = `the keyspace ${keyspace} is a cache, which may evict the keys that ${recipes} need; use a keyspace that does not evict keys`;
   throw invalidArgument('keyspace', message);
 }
 
-/** Whether it is the error of {@link refuseCache}. */
+/** Whether an error comes from {@link refuseCache}. */
 export function isCacheRefusal(error: unknown): error is ClientError {
   return error instanceof ClientError && error.code === 'INVALID_ARGUMENT' && error.field === 'keyspace';
 }

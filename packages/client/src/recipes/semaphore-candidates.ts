@@ -1,9 +1,10 @@
 /**
- * The candidates of one client for a lock with a limit above 1. The waiters follow a {@link SemaphoreLine}, and the entry of
- * their lease never moves.
+ * The candidates of one client for a lock with a limit above 1. The waiters follow a {@link SemaphoreLine}, and the
+ * entry of their lease never moves.
  *
- * A failed step gives up the lease, so no other owner may rely on it. Therefore one whose turn has come is only admitted:
- * `ownership.ts` moves its key to a lease of its own. One that was alone keeps this lease.
+ * A failed step gives up the lease, so no other owner may rely on that lease. Therefore a candidate whose turn has come
+ * is only admitted, and `ownership.ts` moves its key to a lease of its own. A candidate that never shared the lease
+ * keeps it.
  */
 import type { Candidate } from './candidate.js';
 import { Candidates } from './candidates.js';
@@ -12,7 +13,7 @@ import { SemaphoreLine } from './semaphore-line.js';
 import type { UntilOptions } from './watch-until.js';
 
 export class SemaphoreCandidates extends Candidates {
-  /** Those whose turn has come, until their keys have moved. They are no longer in line. */
+  /** The candidates whose turn has come, until their keys have moved. They are no longer in line. */
   readonly #admitted = new Set<Candidate>();
   /** The keys of all programs, while the watch keeps them up to date. */
   #all: SemaphoreLine | undefined = undefined;
@@ -47,7 +48,7 @@ export class SemaphoreCandidates extends Candidates {
   }
 
   protected leaveLine(candidate: Candidate): boolean {
-    // Closing has ended the keys of the admitted.
+    // Closing has ended the keys of the admitted candidates.
     return this.line.delete(candidate) || (this.#admitted.delete(candidate) && !this.closed.isEnded);
   }
 
@@ -60,7 +61,7 @@ export class SemaphoreCandidates extends Candidates {
     this.#all = undefined;
   }
 
-  /** Ends the wait of those whose turn has come. */
+  /** Ends the wait of the candidates whose turn has come. */
   #admit(keys: OwnershipKeys): void {
     const all = this.#all;
     if (all === undefined) return;
@@ -74,7 +75,7 @@ export class SemaphoreCandidates extends Candidates {
     if (!this.hasWaiter()) this.stopWatching();
   }
 
-  /** @param own undefined if its key is gone */
+  /** @param own undefined if the candidate's key is gone */
   #giveTurn(keys: OwnershipKeys, candidate: Candidate, own: Registration | undefined): void {
     if (own === undefined) return this.dismiss(candidate, { kind: 'lost' });
     if (this.added === 1) {

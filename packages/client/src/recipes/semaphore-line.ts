@@ -1,6 +1,7 @@
 /**
  * The candidates of all programs for a lock with a limit. Any holder that leaves can let a waiter in, so a client with
- * waiters lists them once, and then follows one watch. A copy that lags is safe: the keys before a key only get fewer.
+ * waiters lists the candidates once, and then follows one watch. A copy that lags is safe: the keys before a key only
+ * get fewer.
  */
 import { holdersIn, limitIn } from '@kvorum/protocol/internal/lock-value.js';
 import type { KeyValue } from '../base/key-value.js';
@@ -8,9 +9,9 @@ import type { WatchEvent } from '../watch/watch-types.js';
 import { inLine } from './ownership-keys.js';
 
 export class SemaphoreLine {
-  /** It knows of every key that was created up to this revision. */
+  /** The line knows of every key that was created up to this revision. */
   revision: number;
-  /** By key, in order of arrival. */
+  /** The limit of each candidate, by key, in order of arrival. */
   readonly limits = new Map<string, number>();
   readonly #prefix: string;
 
