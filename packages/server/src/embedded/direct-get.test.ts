@@ -75,17 +75,28 @@ for (const [what, read] of [
   ['gets', (kv) => kv.get('k')],
   ['serializable gets', (kv) => kv.get('k', { consistency: 'serializable' })],
   ['lists', async (kv) => (await kv.list({ prefix: 'k' }).toArray())[0]],
+  ['serializable lists', async (kv) => (await kv.list({ prefix: 'k', consistency: 'serializable' }).toArray())[0]],
   ['counts', async (kv) => (await kv.count({ prefix: 'k' })) > 0],
 ] satisfies [string, (kv: Kv) => Promise<unknown>][]) {
   test(`a loop of ${what} lets timers and writes run`, async (t) => {
     await pollForTimer(await memoryNode(t), read);
   });
+
+  test(`a loop of ${what} also lets them run on a test node, whose clock stands still`, async () => {
+    await using node = await testNode();
+    await pollForTimer(node, read);
+  });
 }
 
-test('a loop of gets also lets them run on a test node, whose clock stands still', async (t) => {
-  const node = await testNode();
-  t.after(() => node.close());
-  await pollForTimer(node, (kv) => kv.get('k'));
+test('a test node serves a burst that is larger than its gate lets run, without advance', async () => {
+  await using node = await testNode();
+  const keys = Array.from({ length: 5_000 }, (_, at) => `k${at}`);
+  for (const value of ['first', 'second']) {
+    const calls = keys.map((key) => Promise.all([node.set(key, value), node.count({ prefix: 'none' })]));
+    await Promise.all([...calls, node.advance('1h')]);
+    const rows = await Promise.all(keys.map((key) => node.get(key)));
+    assert.deepEqual(new Set(rows.map((row) => row?.text())), new Set([value]));
+  }
 });
 
 test('a get sees the writes that were called before it, and none of those after it', async (t) => {

@@ -19,7 +19,7 @@ import { createRealDisk } from '../env/real-disk.js';
 import { createRealNetwork } from '../env/real-network.js';
 import { createRealRandom } from '../env/real-random.js';
 import { silentLog } from '../env/silent-log.js';
-import { executeOf, type Server } from '../node/server.js';
+import { executeOf, gateOf, type Server } from '../node/server.js';
 import { startServer } from '../node/start.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
@@ -53,7 +53,7 @@ export async function openTestNode(options: Parameters<typeof ownClientOptions>[
   assert(loop !== undefined, 'the shards are open');
   await time.idle();
   const deps = {
-    ...ownClientDeps({ execute: executeOf(node), info: node, env }),
+    ...ownClientDeps({ execute: executeOf(node), gate: gateOf(node), info: node, env }),
     clock: clientClock(time.program),
     closeClock: clientClock(createRealClock(new Turn())),
     whyClosed: () => 'close() was called on this test node',
