@@ -11,7 +11,7 @@ export interface VerbDeps {
   readonly keyspace: string;
   readonly clock: Pick<ClientClock, 'nowMs'>;
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined, level?: number): void };
-  /** Undefined if there is no choice of servers. */
+  /** Undefined for the recipes that a node runs for HTTP callers, which choose no server. */
   readonly readLoad?: ReadLoad;
   /** Whether calls on a key keep their order. Locks, queues and rate limits have their own, and must not wait. */
   readonly isOrdered: boolean;

@@ -15,7 +15,7 @@ import { leads, mayServe, type PickRequest } from './picker.js';
 const BUSY_LEVEL = 9;
 /** With more open gets, the client itself is a load. */
 export const LIGHT_GETS_MAX = 4;
-/** The gets that go to followers after a node was busy. It is no time, so that it also holds for clients that read rarely. */
+/** After a node was busy, so many gets go to followers. A time limit would be over before a rare reader's next get. */
 export const GETS_AFTER_BUSY = 50;
 
 /** The linearizable gets of one client in one keyspace. */

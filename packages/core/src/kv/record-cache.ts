@@ -13,7 +13,7 @@ const CHUNKS_MAX = 64;
 const GROWTH = 4;
 /** Larger records gain little, and would displace many small ones. */
 export const CACHED_RECORD_BYTES_MAX = 8 * 1024;
-/** A full cache takes one of so many records. So a long list neither empties it nor pays for a copy of each row. */
+/** A full cache admits one record in this many. So a long list neither empties it nor pays for a copy of each row. */
 export const ADMIT_EVERY = 8;
 
 /** A slot has two 64-bit numbers, and then four of 32 bits. These are their positions, each in its own unit. */
@@ -47,7 +47,7 @@ export class RecordCache {
     return this.#chunkCountMax * BYTES_PER_CHUNK;
   }
 
-  /** A cache that is larger drops all its copies. */
+  /** If the cache is above the new limit, it drops all its copies. */
   limitTo(bytes: number): void {
     const fitting = Math.min(bytes / BYTES_PER_CHUNK, CHUNKS_MAX);
     this.#chunkCountMax = fitting >= 1 ? 2 ** (31 - Math.clz32(fitting)) : 0;
@@ -117,7 +117,7 @@ export class RecordCache {
     return this.#numbers[4 * slot + CHUNK] ?? 0;
   }
 
-  /** The high bits of such products spread consecutive numbers evenly. */
+  /** Multiplicative hashing: the high bits of the products spread consecutive numbers evenly. */
   #firstSlot(owner: number, main: number, sub: number): number {
     const hash = Math.imul(main, 0x9e37_79b1) + Math.imul(sub, 0xc13f_a9a9) + Math.imul(owner, 0x91e1_0da5);
     const slots = this.#chunkCount * SLOTS_PER_CHUNK;

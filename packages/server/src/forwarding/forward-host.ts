@@ -24,7 +24,7 @@ import { type AnyOperation, failureOf, ReplicaFailure } from './replica-failure.
 
 /** Values of gets that wait to be sent on one connection. Further gets are refused, and sent again. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
-/** Once those are used up, the shards that have no answers waiting may read this much in each turn. */
+/** Once that limit is reached, the shards that have no answers waiting may still read this much in each turn. */
 const SPARE_BYTES = 64 * 1024;
 
 /** A stream that nobody reads is closed after one to two such periods. A late reader continues it by a new call. */

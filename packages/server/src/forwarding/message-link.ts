@@ -1,7 +1,7 @@
 /**
  * One end of a connection for forwarded requests. The messages of a turn share a frame. On a full line, each shard
- * has a frame of its own, and they take turns (flow-control.ts). Messages are encoded only while few bytes wait, so an event
- * that many watches wait for is in memory once.
+ * has a frame of its own, and the shards take turns (flow-control.ts). Messages are encoded only while few bytes wait, so
+ * an event that many watches wait for is in memory once.
  */
 import type { Clock } from '../env/env.js';
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType, sealFrame } from '../transport/frame.js';

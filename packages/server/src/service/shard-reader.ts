@@ -26,10 +26,8 @@ const BEGINNING_MS_MAX = 500;
 export interface Reading<Found, Result> {
   /** When the request began. */
   readonly sinceMs: number;
-  /** Runs again if a lease has expired meanwhile. */
+  /** Runs again if a lease has expired meanwhile, so it must take nothing that needs a release, such as a pin. */
   look(machine: StateMachine): Found;
-  /** Releases what was found, but is not used. */
-  readonly drop?: ((found: Found) => void) | undefined;
   /** Runs once, with what counts. */
   finish(found: Found): Result | Promise<Result>;
 }
@@ -64,16 +62,9 @@ export class ShardReader {
   /**
    * Returns what `look` finds in the replica's state, once the options allow the read. With a leader's lease, the clock
    * is checked after the read: if the lease has expired by then, a round of heartbeats has to confirm the result.
-   *
-   * @param drop releases a result that is not used
    */
-  read<T>(
-    options: ReadOptions,
-    timeoutMs: number | undefined,
-    look: (machine: StateMachine) => T,
-    drop?: (found: T) => void,
-  ): Promise<T> {
-    return this.run(options, timeoutMs, { sinceMs: this.#clock.nowMs(), look, drop, finish: (found) => found });
+  read<T>(options: ReadOptions, timeoutMs: number | undefined, look: (machine: StateMachine) => T): Promise<T> {
+    return this.run(options, timeoutMs, { sinceMs: this.#clock.nowMs(), look, finish: (found) => found });
   }
 
   /** Like {@link read}, with a last step that needs no promise of its own. */
@@ -256,7 +247,6 @@ export class ShardReader {
     try {
       const found = reading.look(this.machine());
       if (hold.isHeld()) return reading.finish(found);
-      reading.drop?.(found);
     } catch (error) {
       // A failure is a result of the read, too.
       if (hold.isHeld()) throw error;

@@ -1,7 +1,8 @@
 /**
  * A list of several slots: the lists of all shards, merged in key order. Each shard is read at its own revision, so the
  * list has every write that was acknowledged before the call, but does not show one moment. It keeps a page of each
- * shard. These begin small and grow, so it reads little more than its reader takes. One such page can last for long, so the list tells that shard meanwhile that it advances.
+ * shard. These pages begin small and grow, so the list reads little more than its reader takes. One page can last for
+ * long, so the list tells that shard meanwhile that it advances.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
