@@ -125,6 +125,8 @@ for (const [schedule, periodMs] of [
     }
     assert.match(String(warn.mock.calls[0]?.arguments[0]), /"r" was at .* check the clocks/);
     await node.advance(periodMs);
+    // If `repeat` has won the race to pull the tick back, the worker is a standby, which waits until a tick is overdue.
+    if (jobs.length === 0) await node.advance(500);
     assert.equal(jobs.length, 1);
   });
 }
