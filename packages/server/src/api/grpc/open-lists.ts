@@ -56,9 +56,11 @@ export class OpenLists {
    * next page, so a list that is opened again reads no more than it would have. An empty page has left out a large value.
    */
   newToken(pageBytes: number): number {
-    const halvings = pageBytes === 0 ? 0 : Math.round(Math.log2(PAGE_BYTES_MAX / (2 * pageBytes)));
     this.#lastToken += PAGE_SIZES;
-    return this.#lastToken + Math.min(Math.max(halvings, 0), PAGE_SIZES - 1);
+    // The next page has about twice the bytes of this one.
+    let halvings = 0;
+    while (pageBytes > 0 && halvings < PAGE_SIZES - 1 && pageBytesAfter(halvings) > 3 * pageBytes) halvings += 1;
+    return this.#lastToken + halvings;
   }
 
   /** Keeps the list until this caller sends this request. */
