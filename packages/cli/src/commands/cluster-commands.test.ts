@@ -296,7 +296,8 @@ history-bytes  64MiB  space for old versions of keys; if they need more, the old
 
 test('compact: to a revision or all; repeating it changes nothing; history in use is reported', async (t) => {
   const api = await startTestApi(t);
-  for (const value of ['1', '2', '3', '4']) await api.node.kv.put(Buffer.from('key'), Buffer.from(value));
+  // A short list would hold no history.
+  for (const value of ['1', '2', '3', '4']) await api.node.kv.put(Buffer.from('key'), Buffer.alloc(100_000, value));
   for (const [args, out] of [
     [['3'], 'the oldest revision that can be read is 3\n'],
     [[], 'the oldest revision that can be read is 5\n'],

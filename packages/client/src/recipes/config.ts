@@ -279,7 +279,7 @@ export class Config<Values extends object, Input extends object = Values> {
       const [value, old]: unknown[] = [frozenCopy(next), Reflect.get(this.values, name)];
       Reflect.set(this.values, name, value);
       const change = { name, value, old } as ConfigChange<Values>;
-      // Each listener runs separately, so that an error in one listener affects nothing else.
+      // Each listener runs separately, so one that throws stops neither the watch nor the other listeners.
       for (const listener of this.#listeners) void Promise.resolve(change).then(listener);
     }
   }

@@ -67,7 +67,8 @@ async function keyspacesOfNode(t: TestContext) {
 test('closing a keyspace cancels its timers and ends its watches', async (t) => {
   const { clock, served, kv } = await keyspacesOfNode(t);
   const keyspace = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
-  await kv.put(key, key);
+  // A short list would need no timer.
+  await kv.put(key, new Uint8Array(100_000));
   served.start();
   assert.equal(clock.timerCount, 1, 'the checks of all shards');
   assert.match((await keyspace.voterSpace.explain()) ?? '', /almost full/);

@@ -273,7 +273,8 @@ test('a keyspace compacts with the consent of its own replicas, whatever happens
   const leader = await cluster.leader(shard);
   const follower = cluster.running(shard).find((id) => id !== leader) ?? assert.fail();
   await cluster.machine(cluster.ids.find((id) => id !== leader && id !== follower) ?? 0).stop();
-  await cluster.fill(shard, 10);
+  // A short list would hold no history.
+  await cluster.fill(shard, 10, 10_000);
   const kvOf = (id: number) => createKv(executeOf(cluster.node(id)), 'a');
   const unread = await cluster.drive(kvOf(follower).list());
   await cluster.fill(shard, 10);
