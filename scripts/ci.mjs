@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { chooseParts, commandsOf, extra, jobsOf, seedOfCode, shardFilter, usual } from './ci/choose.mjs';
 import { parts } from './ci/parts.mjs';
-import { install, PATH } from './ci/programs.mjs';
+import { install, searchPath } from './ci/programs.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 
 const USAGE = `usage: .ci/run [--list | --matrix] [--seed N] [--shard I/N] [all | extra | PART…]
@@ -51,7 +51,7 @@ let running;
 /** Resolves with whether it has passed. One that hangs is ended, so that the others still run. */
 async function runCommand(command, minutes, variables) {
   console.log(`ci: ${command.join(' ')}`);
-  const env = { ...process.env, PATH, ...variables };
+  const env = { ...process.env, PATH: searchPath(), ...variables };
   running = spawn('timeout', ['--kill-after=30', `${minutes}m`, ...command], { env, stdio: 'inherit' });
   const [code] = await once(running, 'exit');
   if (code === TIMED_OUT) console.log(`ci: ended it after ${minutes} minutes`);

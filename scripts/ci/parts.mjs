@@ -158,6 +158,12 @@ export const parts = {
     tests: ['test/oracles/', 'packages/grpc/src/interop/'],
     isExtra: true,
   },
+  replicated: {
+    about: 'the benchmark beside Valkey with replicas, and PostgreSQL with a standby',
+    needs: ['procps', 'valkey', 'postgresql'],
+    tests: ['bench/lib/replicated.'],
+    isExtra: true,
+  },
   languages: {
     about: 'the Python module and its page, also under kills; the examples in Go; Go code from all .proto files',
     needs: [...NETWORK, 'curl', 'python', 'protobuf-compiler', 'go-example'],

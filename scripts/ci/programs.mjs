@@ -1,5 +1,5 @@
 // The programs that parts of `.ci/run` need, and how to install them.
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { devNull, homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -9,15 +9,19 @@ import { mustRun, run } from '../lib/run.mjs';
 const FOLDER = join(homedir(), '.cache', 'kvorum');
 const INSTALL_MS_MAX = 900_000;
 
-/** For the commands of the parts. */
-export const PATH = [
-  // The system's `age` and Python can be too old.
-  join(FOLDER, 's3', 'bin'),
-  join(FOLDER, 'python', 'bin'),
-  process.env.PATH,
-  join(FOLDER, 'actionlint', 'bin'),
-  join(FOLDER, 'go'),
-].join(delimiter);
+/** The PATH for the commands of the parts, once their programs are installed. */
+export function searchPath() {
+  return [
+    // The system's `age` and Python can be too old.
+    join(FOLDER, 's3', 'bin'),
+    join(FOLDER, 'python', 'bin'),
+    process.env.PATH,
+    join(FOLDER, 'actionlint', 'bin'),
+    join(FOLDER, 'valkey', 'bin'),
+    join(FOLDER, 'go'),
+    ...globSync('/usr/lib/postgresql/*/bin'),
+  ].join(delimiter);
+}
 
 /** Debian's packages, each with a command that succeeds if it is installed. */
 const debian = {
@@ -37,6 +41,7 @@ const debian = {
   'nginx-light': 'test -x /usr/sbin/nginx',
   'nghttp2-client': 'command -v h2load',
   openssl: 'command -v openssl',
+  postgresql: 'ls /usr/lib/postgresql/*/bin/initdb',
   procps: 'command -v ps',
   prometheus: 'command -v promtool',
   'prometheus-alertmanager': 'command -v prometheus-alertmanager',
@@ -64,6 +69,7 @@ const others = {
     if (!output.includes('(python 3.15)')) await fromConda('python', 'python3', 'python=3.15 pip');
   },
   's3-servers': () => fromConda('s3', 'minio', 'minio-server rclone age'),
+  valkey: () => fromConda('valkey', 'valkey-server', 'valkey-server'),
   h2spec: () => runInstaller('go', 'install', 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible'),
   'deploy-parsers': () => fillGoCache('kubernetes'),
   'etcd-mutex': () => fillGoCache('etcd-mutex'),

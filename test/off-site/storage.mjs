@@ -6,7 +6,7 @@ import { copyFileSync, existsSync, mkdirSync, openSync, readdirSync, writeFileSy
 import { delimiter, join } from 'node:path';
 import { PATIENCE, S3Requests } from '@kvorum/server/internal/env/s3-requests.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
-import { PATH } from '../../scripts/ci/programs.mjs';
+import { searchPath } from '../../scripts/ci/programs.mjs';
 import { mustRun } from '../../scripts/lib/run.mjs';
 import { until } from '../lib/until.mjs';
 
@@ -19,7 +19,8 @@ export const SERVERS = ['minio', 'rclone'];
 
 /** The path of a program, if it is installed. */
 export function program(name) {
-  return PATH.split(delimiter)
+  return searchPath()
+    .split(delimiter)
     .map((folder) => join(folder, name))
     .find((path) => existsSync(path));
 }

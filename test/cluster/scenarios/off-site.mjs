@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { latencySummary, openLoop } from '../../lib/open-loop.mjs';
-import { PATH } from '../../../scripts/ci/programs.mjs';
+import { searchPath } from '../../../scripts/ci/programs.mjs';
 import { mustRun } from '../../../scripts/lib/run.mjs';
 import { commandLines, FOR_OFF_SITE } from '../../docs/command-lines.mjs';
 import { SCRIPT } from '../../lib/node-process.mjs';
@@ -115,7 +115,7 @@ function manual(lab, storage) {
       .replace(/(?<=KVORUM_BACKUP_ENDPOINT=)\S+/, storage.endpoint)
       .replace(`${PLACE}/NAME.backup.age`, source);
     assert.ok(script.includes(storage.endpoint), 'the manual names an endpoint');
-    const env = { PATH, HOME: lab.root, NODE: process.execPath, SCRIPT };
+    const env = { PATH: searchPath(), HOME: lab.root, NODE: process.execPath, SCRIPT };
     return mustRun('bash', ['-c', `kvorum() { "$NODE" "$SCRIPT" "$@"; }; ${script}`], { cwd: lab.root, env });
   };
 }
