@@ -107,6 +107,19 @@ test('counters: limits hold, and nothing else is refused', () => {
   assert.deepEqual(on(atOnce, batchOf({ 2: 5, 3: 4 })), []);
 });
 
+test('counters: an unreported value explains a refusal only if an unknown increment came before its answer', () => {
+  const play = (isBefore: boolean) => (script: Script) => {
+    const lose = () => script.record(asked(-4), unknown);
+    add(script, 5, 2, 5);
+    if (isBefore) lose();
+    script.record(asked(-5, { min: 0 }), outOfBounds);
+    if (!isBefore) lose();
+    add(script, 10, 4, 11);
+  };
+  assert.deepEqual(on(play(true)), []);
+  assert.deepEqual(on(play(false)), ['operation 1 was refused, though n was within its bounds']);
+});
+
 test('counters: finds an answer and a watch with different values', () => {
   const play = (script: Script): void => void add(script, 5, 2, 5);
   assert.deepEqual(on(play, batchOf({ 2: 6 })), ['n is told to be 5 and 6 at revision 2']);

@@ -129,6 +129,8 @@ function checkRefusals(
 ): number {
   let checked = 0;
   let first = 0;
+  const firstUnknown = increments.find(({ operation }) => operation.answer.kind === 'unknown');
+  const firstUnknownAt = firstUnknown?.operation.invokedAt ?? Number.POSITIVE_INFINITY;
   for (const { operation, request } of increments) {
     if (operation.answer.kind !== 'outOfBounds') continue;
     checked += 1;
@@ -138,7 +140,11 @@ function checkRefusals(
     let isExplained = false;
     for (let at = first; at < values.length && !isExplained; at += 1) {
       const { value, increment, hasGap } = values[at] ?? { value: 0, increment: undefined, hasGap: true };
-      if ((increment?.operation.invokedAt ?? 0) > operation.answeredAt) break;
+      if ((increment?.operation.invokedAt ?? 0) > operation.answeredAt) {
+        // This value came too late, but an unknown increment may have made an unreported one before it.
+        isExplained = hasGap && firstUnknownAt < operation.answeredAt;
+        break;
+      }
       isExplained = hasGap || !isWithin(request, value + request.by);
     }
     if (!isExplained) report(`operation ${operation.id} was refused, though ${request.key} was within its bounds`);
