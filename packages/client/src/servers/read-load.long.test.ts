@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { Client } from '../client.js';
 import { realCluster } from '../testing/real-cluster.js';
+import { BUSY_LEVEL } from './read-load.js';
 
 const CLIENTS = 100;
 
@@ -24,6 +25,9 @@ async function shareOf(address: string, clients: readonly Client[], gets: number
 test('the leader gets the reads of one client, and the followers those of a hundred', async (t) => {
   const { cluster, connectTo } = await realCluster(t, 3, { heartbeatMs: 200, electionTimeoutMs: 10_000 });
   const leader = (await cluster.leader()).clientAddress ?? assert.fail();
+  // The clocks of the clients stand still, so they would not hear of a later feature level.
+  const shards = () => [...cluster.nodes.values()].flatMap((node) => node.status().shards);
+  await waitFor(() => shards().every(({ featureLevel }) => featureLevel >= BUSY_LEVEL), 'the feature level');
   // Servers and clients share a process here, so a busy moment must not look like distance.
   const still = { nowMs: () => 0 };
   const clients = Array.from({ length: CLIENTS }, () =>

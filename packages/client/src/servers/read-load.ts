@@ -12,7 +12,7 @@ import { type Endpoint, Lane } from './endpoint.js';
 import { leads, mayServe, type PickRequest } from './picker.js';
 
 /** Below this feature level, a node may not say that it is busy. */
-const BUSY_LEVEL = 9;
+export const BUSY_LEVEL = 9;
 /** With more open gets, the client itself is a load. */
 export const LIGHT_GETS_MAX = 4;
 /** After a node was busy, so many gets go to followers. A time limit would be over before a rare reader's next get. */

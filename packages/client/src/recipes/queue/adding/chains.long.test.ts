@@ -64,8 +64,8 @@ test('chains cost an ordinary add no request, and dropped jobs cost none each', 
   await client.queue('opens the session').add(1);
   calls.length = 0;
   await queue.add('old', { id: 'a/1' });
-  // The end of the queue, the id, and the write.
-  assert.equal(calls.length, 3, calls.join());
+  // The end of the queue, the id, and the write. The client asks for the servers at times of its own.
+  assert.equal(calls.filter((method) => method !== 'GetServers').length, 3, calls.join());
   for (const round of numbers(40)) {
     const job = await next(queue);
     calls.splice(0);
