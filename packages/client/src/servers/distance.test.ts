@@ -7,7 +7,8 @@ import type { ClientOptions } from '../base/options.js';
 import type { Client } from '../client.js';
 import { createClient } from '../connect.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { Lane, type ServerInfo } from './endpoint.js';
+import { followerAt } from '../testing/follower-at.js';
+import { Lane } from './endpoint.js';
 import { Servers } from './servers.js';
 
 /** Round trips by the name of the server. `a` leads. */
@@ -193,17 +194,7 @@ test('each shard is read and watched at its nearest replicas, and keyspaces shar
   const cluster = new FakeCluster(Object.keys(distances).map(addressOf));
   cluster.latencyOf = ([name = '']) => distances[name] ?? 0;
   const main = new Servers(cluster.deps, { seeds: cluster.addresses, zone: undefined, keyspace: 'default' });
-  const infos = cluster.addresses.map((address): ServerInfo => {
-    return {
-      id: address.charAt(0),
-      address,
-      isLeader: false,
-      role: 'follower',
-      zone: '',
-      version: '',
-      isConnected: true,
-    };
-  });
+  const infos = cluster.addresses.map(followerAt);
   // The first replica leads.
   const shards = ['abc', 'acd', 'dc'].map((replicas, id) => {
     return { id, firstSlot: id, endSlot: id + 1, term: 1, leader: replicas.charAt(0), replicas: replicas.split('') };

@@ -5,7 +5,8 @@ import type { ClientOptions } from '../base/options.js';
 import type { Client } from '../client.js';
 import { createClient } from '../connect.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { Lane, type ServerInfo } from './endpoint.js';
+import { followerAt } from '../testing/follower-at.js';
+import { Lane } from './endpoint.js';
 import { GETS_AFTER_BUSY, LIGHT_GETS_MAX } from './read-load.js';
 import { Servers } from './servers.js';
 
@@ -112,17 +113,7 @@ test('a lone get goes to the leader of its shard, unless that is far', async () 
   const cluster = new FakeCluster(['a:1', 'b:1', 'c:1']);
   cluster.latencyOf = (address) => (address === 'c:1' ? 100 : 1);
   const servers = new Servers(cluster.deps, { seeds: cluster.addresses, zone: undefined, keyspace: 'app' });
-  const infos = cluster.addresses.map((address): ServerInfo => {
-    return {
-      id: address.charAt(0),
-      address,
-      isLeader: false,
-      role: 'follower',
-      zone: '',
-      version: '',
-      isConnected: true,
-    };
-  });
+  const infos = cluster.addresses.map(followerAt);
   const shards = ['a', 'b', 'c'].map((leader, id) => {
     return { id, firstSlot: id, endSlot: id + 1, term: 1, leader, replicas: ['a', 'b', 'c'] };
   });
